@@ -1,12 +1,15 @@
 # C tests (cmocka), one program per source file: MODULE/FILE_test.c is the ctest test MODULE.FILE, labelled `unit`.
+add_library(test_main STATIC test.c)
+target_include_directories(test_main PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(test_main PUBLIC vortex::options PkgConfig::CMOCKA)
+
 add_subdirectory(harness)
 
 # What the tests of Raft share: one core under test (core*.c), whole clusters of them (simulation*.c). test_raft_steps is for long campaigns.
 file(GLOB raft_helpers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/raft/*.c)
 list(FILTER raft_helpers EXCLUDE REGEX "(_test|/steps)\\.c$")
 add_library(test_raft_helpers STATIC ${raft_helpers})
-target_include_directories(test_raft_helpers PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(test_raft_helpers PUBLIC vortex_raft PkgConfig::CMOCKA)
+target_link_libraries(test_raft_helpers PUBLIC vortex_raft test_main)
 add_executable(test_raft_steps raft/steps.c)
 target_link_libraries(test_raft_steps PRIVATE test_raft_helpers)
 
@@ -19,8 +22,7 @@ foreach(module base json raft wal check node replica script host cluster sim lab
     get_filename_component(name ${source} NAME_WE)
     string(REGEX REPLACE "_test$" "" name ${name})
     add_executable(test_${prefix}_${name} ${source})
-    target_include_directories(test_${prefix}_${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-    target_link_libraries(test_${prefix}_${name} PRIVATE $<TARGET_NAME_IF_EXISTS:test_${prefix}_helpers> vortex_${library} PkgConfig::CMOCKA)
+    target_link_libraries(test_${prefix}_${name} PRIVATE $<TARGET_NAME_IF_EXISTS:test_${prefix}_helpers> vortex_${library} test_main)
     add_test(NAME ${label}.${name} COMMAND test_${prefix}_${name})
     set_tests_properties(${label}.${name} PROPERTIES LABELS unit TIMEOUT 120)
   endforeach()

@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
 #include "node/env.h"
+#include "test.h"
 
 struct string_world {
   uint64_t now;

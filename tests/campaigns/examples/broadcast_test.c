@@ -2,9 +2,9 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "element_set.h"
 #include "load.h"
+#include "test.h"
 
 enum {
   OP_ADD,
@@ -123,7 +123,7 @@ static void challenge(const char *example, double per_op_max, double median_max_
   }
 }
 
-static void broadcast_loses_nothing(void **state)
+TEST(broadcast_loses_nothing)
 {
   struct element_verdict verdict;
   struct load_config config = config_of("broadcast.lua", 1, 10, 0);
@@ -135,35 +135,31 @@ static void broadcast_loses_nothing(void **state)
   lose_nothing("broadcast.lua", 25, 100, 1);
 }
 
-static void broadcast_fast_is_fast(void **state)
+TEST(broadcast_fast_is_fast)
 {
-  (void)state;
   challenge("broadcast_fast.lua", 13, 100, 120);
 }
 
-static void broadcast_fast_loses_nothing(void **state)
+TEST(broadcast_fast_loses_nothing)
 {
-  (void)state;
   lose_nothing("broadcast_fast.lua", 25, 100, 6);
   lose_nothing("broadcast_fast.lua", 3, 10, 3);
 }
 
-static void broadcast_frugal_is_frugal(void **state)
+TEST(broadcast_frugal_is_frugal)
 {
-  (void)state;
   challenge("broadcast_frugal.lua", 2, 350, 700);
 }
 
-static void broadcast_frugal_loses_nothing(void **state)
+TEST(broadcast_frugal_loses_nothing)
 {
-  (void)state;
   lose_nothing("broadcast_frugal.lua", 25, 100, 6);
   lose_nothing("broadcast_frugal.lua", 3, 10, 3);
   lose_nothing("broadcast_frugal.lua", 3, 1, 12); /* so few that the hub may have no more news to tell when a partition ends */
 }
 
 /* The harness itself: a run is a function of its seed. */
-static void same_seed_same_run(void **state)
+TEST(same_seed_same_run)
 {
   struct element_verdict verdicts[3];
   struct load_result results[3];
@@ -178,14 +174,4 @@ static void same_seed_same_run(void **state)
   assert_int_equal(results[0].messages, results[1].messages);
   assert_true(verdicts[0].median_ms == verdicts[1].median_ms && verdicts[0].max_ms == verdicts[1].max_ms);
   assert_true(results[0].messages != results[2].messages || verdicts[0].median_ms != verdicts[2].median_ms);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(broadcast_loses_nothing),        cmocka_unit_test(broadcast_fast_is_fast),
-      cmocka_unit_test(broadcast_fast_loses_nothing),   cmocka_unit_test(broadcast_frugal_is_frugal),
-      cmocka_unit_test(broadcast_frugal_loses_nothing), cmocka_unit_test(same_seed_same_run),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* The counters: at the end every node reads what was acknowledged, or that and some of what may have happened. */
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 
 enum {
   OP_ADD,
@@ -73,34 +73,21 @@ static void count(const char *example, const char *name, struct load_config conf
   }
 }
 
-static void g_counter(void **state)
+TEST(g_counter)
 {
-  (void)state;
   count("g_counter.lua", "g-counter", (struct load_config){.concurrency = 1, .rate = 100}, 0);
   count("g_counter.lua", "g-counter", (struct load_config){.concurrency = 1, .rate = 100, .latency = {SIM_UNIFORM, 20 * SIM_MS}}, 0);
   /* Additions on one node get into each other's way, and the replies' order is any. */
   count("g_counter.lua", "g-counter", (struct load_config){.concurrency = 4, .rate = 50, .latency = {SIM_EXPONENTIAL, 20 * SIM_MS}}, 10);
 }
 
-static void g_counter_crdt(void **state)
+TEST(g_counter_crdt)
 {
-  (void)state;
   count("g_counter_crdt.lua", "g-counter", (struct load_config){.concurrency = 1, .rate = 100, .latency = {SIM_EXPONENTIAL, 50 * SIM_MS}},
         0);
 }
 
-static void pn_counter(void **state)
+TEST(pn_counter)
 {
-  (void)state;
   count("pn_counter.lua", "pn-counter", (struct load_config){.concurrency = 1, .rate = 100, .latency = {SIM_EXPONENTIAL, 50 * SIM_MS}}, 0);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(g_counter),
-      cmocka_unit_test(g_counter_crdt),
-      cmocka_unit_test(pn_counter),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

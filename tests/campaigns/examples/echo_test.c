@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "base/map.h"
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 
 /* ---- echo ---- */
 
@@ -40,9 +40,8 @@ static void echo(const char *example)
   printf("%-22s %u values came back the same\n", example, echoed);
 }
 
-static void echo_returns_what_it_got(void **state)
+TEST(echo_returns_what_it_got)
 {
-  (void)state;
   echo("echo.lua");
   echo("echo_step.lua");
 }
@@ -68,9 +67,8 @@ static void complete_generate(void *self, struct load *l, struct load_op *op, co
   CHECK(id.len > 0 && dict_put(ids, id, ids) == NULL, "%.*s was given before", (int)id.len, id.ptr);
 }
 
-static void unique_ids_are_unique(void **state)
+TEST(unique_ids_are_unique)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 3; seed++) {
     struct dict ids;
     dict_init(&ids);
@@ -90,13 +88,4 @@ static void unique_ids_are_unique(void **state)
     printf("%-22s seed %u: %zu distinct ids\n", config.example, seed, ids.len);
     dict_free(&ids);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(echo_returns_what_it_got),
-      cmocka_unit_test(unique_ids_are_unique),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 #include "json/iter.h"
 
 #define KEYS      16
@@ -290,9 +290,8 @@ static struct load_result run(struct load_config config)
   return result;
 }
 
-static void kafka_single_keeps_logs(void **state)
+TEST(kafka_single_keeps_logs)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 2; seed++) {
     struct load_result result = run((struct load_config){.example = "kafka_single.lua", .nodes = 1, .rate = 1000, .seed = seed});
     CHECK(result.failed == 0, "%llu operations failed", (unsigned long long)result.failed);
@@ -300,9 +299,8 @@ static void kafka_single_keeps_logs(void **state)
 }
 
 /* 5c. Without latency no two sends meet in a batch: the dearest case. */
-static void kafka_is_cheap(void **state)
+TEST(kafka_is_cheap)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 4; seed++) {
     struct load_config config = {.example = "kafka.lua", .nodes = 2, .rate = 1000, .seed = seed};
     config.latency.mean_ns = seed % 2 == 0 ? SIM_MS : 0;
@@ -312,9 +310,8 @@ static void kafka_is_cheap(void **state)
   }
 }
 
-static void kafka_keeps_logs(void **state)
+TEST(kafka_keeps_logs)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 6; seed++) {
     run((struct load_config){.example = "kafka.lua",
                              .nodes = 2,
@@ -327,9 +324,8 @@ static void kafka_keeps_logs(void **state)
 }
 
 /* Replicated by Raft: operations may fail while there is no majority; what was acknowledged stays, also when all nodes were killed. */
-static void kafka_raft_keeps_logs(void **state)
+TEST(kafka_raft_keeps_logs)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 6; seed++) {
     run((struct load_config){.example = "kafka_raft.lua",
                              .nodes = 3,
@@ -339,15 +335,4 @@ static void kafka_raft_keeps_logs(void **state)
                              .restarts = seed > 4,
                              .seed = seed});
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(kafka_single_keeps_logs),
-      cmocka_unit_test(kafka_is_cheap),
-      cmocka_unit_test(kafka_keeps_logs),
-      cmocka_unit_test(kafka_raft_keeps_logs),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

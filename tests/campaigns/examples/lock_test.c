@@ -1,8 +1,8 @@
 /* Locks: what a token is good for, when a lease ends, and that no two holders overlap, whatever is cut off or killed. */
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 
 #define LEASE_NS (2 * SIM_S) /* as the example has it */
 
@@ -63,9 +63,8 @@ static int64_t ask_with(struct cluster *c, struct caller *caller, const char *ty
 
 #define HOLDER "\"type\":\"holder\",\"lock\":\"a\""
 
-static void test_a_token_is_good_for_its_owner_until_the_lock_is_released(void **state)
+TEST(test_a_token_is_good_for_its_owner_until_the_lock_is_released)
 {
-  (void)state;
   struct cluster *c = new_cluster(3, 1);
   struct caller *x = caller_new(c, 0);
   struct caller *y = caller_new(c, 1);
@@ -89,9 +88,8 @@ static void test_a_token_is_good_for_its_owner_until_the_lock_is_released(void *
   cluster_free(c);
 }
 
-static void test_a_lease_lasts_while_it_is_renewed(void **state)
+TEST(test_a_lease_lasts_while_it_is_renewed)
 {
-  (void)state;
   struct cluster *c = new_cluster(3, 2);
   struct caller *x = caller_new(c, 0);
   struct caller *y = caller_new(c, 1);
@@ -224,20 +222,9 @@ static void contend(uint64_t seed)
   cluster_free(c.cluster);
 }
 
-static void test_no_two_holders_overlap(void **state)
+TEST(test_no_two_holders_overlap)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 10; seed++) {
     contend(seed);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_a_token_is_good_for_its_owner_until_the_lock_is_released),
-      cmocka_unit_test(test_a_lease_lasts_while_it_is_renewed),
-      cmocka_unit_test(test_no_two_holders_overlap),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

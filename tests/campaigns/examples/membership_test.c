@@ -2,8 +2,8 @@
  * meanwhile, and what was written last is there. Its behaviour among faults is a campaign of the example's. */
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 
 #define NODES   5
 #define STEP_NS (2 * SIM_S) /* as the example has it */
@@ -128,16 +128,9 @@ static void run(uint64_t seed)
   cluster_free(w.cluster);
 }
 
-static void test_it_grows_and_shrinks_under_load(void **state)
+TEST(test_it_grows_and_shrinks_under_load)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 5; seed++) {
     run(seed);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {cmocka_unit_test(test_it_grows_and_shrinks_under_load)};
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
  * somebody who wrote them. */
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 
 #define KEYS   5
 #define VALUES 5
@@ -108,25 +108,14 @@ static void run(bool alone, unsigned concurrency, struct sim_latency latency, ui
   CHECK(model.ok + model.refused == result.ops && model.ok > 100 && model.refused > 20, "%u ok, %u refused", model.ok, model.refused);
 }
 
-static void proxy_is_the_store(void **state)
+TEST(proxy_is_the_store)
 {
-  (void)state;
   run(true, 1, (struct sim_latency){0}, 1);
   run(true, 2, (struct sim_latency){SIM_EXPONENTIAL, 10 * SIM_MS}, 2);
 }
 
-static void proxy_answers_everybody(void **state)
+TEST(proxy_answers_everybody)
 {
-  (void)state;
   run(false, 4, (struct sim_latency){SIM_EXPONENTIAL, 20 * SIM_MS}, 3);
   run(false, 8, (struct sim_latency){SIM_UNIFORM, 50 * SIM_MS}, 4);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(proxy_is_the_store),
-      cmocka_unit_test(proxy_answers_everybody),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

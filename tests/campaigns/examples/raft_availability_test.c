@@ -6,8 +6,8 @@
  * of all that take their time. */
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 
 #define NODES_MAX    5
 #define ASK_EVERY_NS (50 * SIM_MS)
@@ -156,9 +156,8 @@ static void run(const char *example, unsigned nodes, uint64_t latency_ns, uint64
   cluster_free(w.cluster);
 }
 
-static void test_lin_kv_is_available(void **state)
+TEST(test_lin_kv_is_available)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 5; seed++) {
     run("lin_kv.lua", 3, SIM_MS, seed);
     run("lin_kv.lua", 5, 10 * SIM_MS, seed);
@@ -166,24 +165,12 @@ static void test_lin_kv_is_available(void **state)
   }
 }
 
-static void test_shards_are_available(void **state)
+TEST(test_shards_are_available)
 {
-  (void)state;
   run("sharded_kv.lua", 5, 10 * SIM_MS, 1);
 }
 
-static void test_the_step_model_is_available(void **state)
+TEST(test_the_step_model_is_available)
 {
-  (void)state;
   run("lin_kv_step.lua", 3, 10 * SIM_MS, 1);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_lin_kv_is_available),
-      cmocka_unit_test(test_shards_are_available),
-      cmocka_unit_test(test_the_step_model_is_available),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

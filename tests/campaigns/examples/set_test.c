@@ -1,9 +1,9 @@
 /* The growing set: nothing is lost, every addition is acknowledged at once. */
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "element_set.h"
 #include "load.h"
+#include "test.h"
 
 enum {
   OP_ADD,
@@ -38,9 +38,8 @@ static void complete(void *self, struct load *l, struct load_op *op, const struc
   op->kind = op->final ? OP_DONE : op->kind;
 }
 
-static void g_set_loses_nothing(void **state)
+TEST(g_set_loses_nothing)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 4; seed++) {
     struct element_set set = {0};
     struct workload workload = {&set, invoke, complete, NULL};
@@ -62,10 +61,4 @@ static void g_set_loses_nothing(void **state)
           (unsigned long long)v.duplicates);
     element_set_free(&set);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {cmocka_unit_test(g_set_loses_nothing)};
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmocka_all.h"
 #include "load.h"
+#include "test.h"
 #include "json/iter.h"
 
 #define KEYS      256
@@ -283,9 +283,8 @@ static void run_registers(struct load_config config)
   free(r);
 }
 
-static void registers_are_read_committed(void **state)
+TEST(registers_are_read_committed)
 {
-  (void)state;
   run_registers((struct load_config){.nodes = 1, .rate = 100, .seed = 1});
   run_registers((struct load_config){.nodes = 2, .rate = 300, .seed = 1});
   for (unsigned seed = 1; seed <= 6; seed++) {
@@ -298,9 +297,8 @@ static void registers_are_read_committed(void **state)
 }
 
 /* The same checks, and every node has what every other has acknowledged. */
-static void replicated_registers_are_read_committed(void **state)
+TEST(replicated_registers_are_read_committed)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 4; seed++) {
     run_registers((struct load_config){.example = "txn_rw_register_serializable.lua",
                                        .nodes = 3,
@@ -383,29 +381,16 @@ static void run_lists(struct load_config config)
   free(s);
 }
 
-static void lists_are_serial(void **state)
+TEST(lists_are_serial)
 {
-  (void)state;
   run_lists((struct load_config){.example = "txn_list_append_single.lua", .nodes = 1, .concurrency = 4, .seed = 1});
 }
 
 /* Whichever node is asked. */
-static void replicated_lists_are_strictly_serial(void **state)
+TEST(replicated_lists_are_strictly_serial)
 {
-  (void)state;
   for (unsigned seed = 1; seed <= 4; seed++) {
     run_lists((struct load_config){
         .example = "txn_list_append.lua", .nodes = 3, .concurrency = 2, .latency = {(enum sim_dist)(seed % 3), 2 * SIM_MS}, .seed = seed});
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(registers_are_read_committed),
-      cmocka_unit_test(replicated_registers_are_read_committed),
-      cmocka_unit_test(lists_are_serial),
-      cmocka_unit_test(replicated_lists_are_strictly_serial),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

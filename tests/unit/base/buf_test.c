@@ -1,11 +1,10 @@
 #include "base/buf.h"
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
-static void is_empty_at_first(void **state)
+TEST(is_empty_at_first)
 {
-  (void)state;
   struct buf b;
   buf_init(&b);
   struct buf zero = {0};
@@ -17,9 +16,8 @@ static void is_empty_at_first(void **state)
   buf_free(&b);
 }
 
-static void appends_in_order(void **state)
+TEST(appends_in_order)
 {
-  (void)state;
   struct buf b = {0};
   buf_append_str(&b, "one ");
   buf_append_slice(&b, SLICE("two "));
@@ -36,9 +34,8 @@ static void appends_in_order(void **state)
   buf_free(&b);
 }
 
-static void printf_fits_whatever_is_left(void **state)
+TEST(printf_fits_whatever_is_left)
 {
-  (void)state;
   for (int width = 0; width < 200; width++) {
     struct buf b = {0};
     buf_append_str(&b, "<");
@@ -53,9 +50,8 @@ static void printf_fits_whatever_is_left(void **state)
   }
 }
 
-static void consumes_from_the_front(void **state)
+TEST(consumes_from_the_front)
 {
-  (void)state;
   struct buf b = {0};
   buf_append_str(&b, "abcdef");
   buf_consume(&b, 2);
@@ -66,9 +62,8 @@ static void consumes_from_the_front(void **state)
   buf_free(&b);
 }
 
-static void reserve_keeps_what_is_there(void **state)
+TEST(reserve_keeps_what_is_there)
 {
-  (void)state;
   struct buf b = {0};
   for (size_t i = 0; i < 20; i++) {
     size_t room = (size_t)1 << i;
@@ -85,9 +80,8 @@ static void reserve_keeps_what_is_there(void **state)
   buf_free(&b);
 }
 
-static void random_operations_agree_with_a_fixed_array(void **state)
+TEST(random_operations_agree_with_a_fixed_array)
 {
-  (void)state;
   static char model[1 << 16];
   size_t len = 0;
   struct prng p;
@@ -115,17 +109,4 @@ static void random_operations_agree_with_a_fixed_array(void **state)
     }
   }
   buf_free(&b);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(is_empty_at_first),
-      cmocka_unit_test(appends_in_order),
-      cmocka_unit_test(printf_fits_whatever_is_left),
-      cmocka_unit_test(consumes_from_the_front),
-      cmocka_unit_test(reserve_keeps_what_is_there),
-      cmocka_unit_test(random_operations_agree_with_a_fixed_array),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

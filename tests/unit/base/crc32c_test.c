@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
+#include "test.h"
 
 static uint32_t bit_by_bit(uint32_t crc, const unsigned char *bytes, size_t len)
 {
@@ -18,9 +18,8 @@ static uint32_t bit_by_bit(uint32_t crc, const unsigned char *bytes, size_t len)
   return ~crc;
 }
 
-static void published_values(void **state)
+TEST(published_values)
 {
-  (void)state;
   /* RFC 3720, B.4, and the check value of the catalogues. */
   unsigned char bytes[32];
   assert_int_equal(crc32c_extend(0, "123456789", 9), 0xe3069283);
@@ -39,9 +38,8 @@ static void published_values(void **state)
   assert_int_equal(crc32c_extend(0, NULL, 0), 0);
 }
 
-static void every_length_agrees_and_reads_no_further(void **state)
+TEST(every_length_agrees_and_reads_no_further)
 {
-  (void)state;
   struct guarded g;
   guarded_init(&g, 300);
   struct prng p;
@@ -60,23 +58,12 @@ static void every_length_agrees_and_reads_no_further(void **state)
   guarded_free(&g);
 }
 
-static void parts_make_the_whole(void **state)
+TEST(parts_make_the_whole)
 {
-  (void)state;
   static const char text[] = "a log is a sequence of records, each with a checksum";
   size_t len = sizeof text - 1;
   for (size_t cut = 0; cut <= len; cut++) {
     assert_int_equal(crc32c_extend(crc32c_extend(0, text, cut), text + cut, len - cut), crc32c_extend(0, text, len));
     assert_int_equal(crc32c_portable(crc32c_portable(0, text, cut), text + cut, len - cut), crc32c_extend(0, text, len));
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(published_values),
-      cmocka_unit_test(every_length_agrees_and_reads_no_further),
-      cmocka_unit_test(parts_make_the_whole),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

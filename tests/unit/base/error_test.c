@@ -2,11 +2,10 @@
 
 #include <string.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
-static void every_error_is_found_by_its_name(void **state)
+TEST(every_error_is_found_by_its_name)
 {
-  (void)state;
   assert_true(error_count() > 0);
   for (int i = 0; i < error_count(); i++) {
     int error = error_at(i);
@@ -16,9 +15,8 @@ static void every_error_is_found_by_its_name(void **state)
   }
 }
 
-static void every_code_leads_to_the_first_error_that_has_it(void **state)
+TEST(every_code_leads_to_the_first_error_that_has_it)
 {
-  (void)state;
   for (int i = 0; i < error_count(); i++) {
     int code = error_protocol_code(error_at(i));
     int first = error_from_protocol_code(code);
@@ -30,9 +28,8 @@ static void every_code_leads_to_the_first_error_that_has_it(void **state)
   }
 }
 
-static void the_protocol_codes_are_maelstroms(void **state)
+TEST(the_protocol_codes_are_maelstroms)
 {
-  (void)state;
   assert_int_equal(error_protocol_code(ERROR_TIMEOUT), 0);
   assert_int_equal(error_protocol_code(ERROR_NOT_SUPPORTED), 10);
   assert_int_equal(error_protocol_code(ERROR_PRECONDITION_FAILED), 22);
@@ -44,9 +41,8 @@ static void the_protocol_codes_are_maelstroms(void **state)
   assert_string_equal(error_name(ERROR_TXN_CONFLICT), "txn-conflict");
 }
 
-static void strangers_are_answered_for(void **state)
+TEST(strangers_are_answered_for)
 {
-  (void)state;
   static const int strangers[] = {0, 1, 22, -1000, INT32_MIN, INT32_MAX};
   for (size_t i = 0; i < sizeof strangers / sizeof strangers[0]; i++) {
     assert_string_equal(error_name(strangers[i]), "unknown");
@@ -61,15 +57,4 @@ static void strangers_are_answered_for(void **state)
   assert_int_equal(error_from_protocol_code((1LL << 32) + 20), 0);
   assert_int_equal(error_at(-1), 0);
   assert_int_equal(error_at(error_count()), 0);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(every_error_is_found_by_its_name),
-      cmocka_unit_test(every_code_leads_to_the_first_error_that_has_it),
-      cmocka_unit_test(the_protocol_codes_are_maelstroms),
-      cmocka_unit_test(strangers_are_answered_for),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 
 #include "base/prng.h"
 #include "base/utf8.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 static void expect(struct slice text, const char *newline, const char *shown)
 {
@@ -14,9 +14,8 @@ static void expect(struct slice text, const char *newline, const char *shown)
   buf_free(&out);
 }
 
-static void ordinary_text_stays(void **state)
+TEST(ordinary_text_stays)
 {
-  (void)state;
   static const char *const texts[] = {
       "",
       "a\tb ~",
@@ -33,9 +32,8 @@ static void ordinary_text_stays(void **state)
   }
 }
 
-static void what_steers_or_hides_is_shown(void **state)
+TEST(what_steers_or_hides_is_shown)
 {
-  (void)state;
   expect(SLICE("a\x1b[2Jb\rc\x7f\0d"), "\n", "a\\x1b[2Jb\\x0dc\\x7f\\x00d");
   expect(SLICE("\xc2\x80\xc2\x9b"
                "31m\xc2\x9f"),
@@ -46,17 +44,15 @@ static void what_steers_or_hides_is_shown(void **state)
   expect(SLICE("\x9b\xff\xc3(\xed\xa0\x80\xe2\x82"), "\n", "\\x9b\\xff\\xc3(\\xed\\xa0\\x80\\xe2\\x82");
 }
 
-static void newlines_are_the_callers_choice(void **state)
+TEST(newlines_are_the_callers_choice)
 {
-  (void)state;
   expect(SLICE("a\nb\n"), "\n", "a\nb\n");
   expect(SLICE("a\nb\n"), "\n    ", "a\n    b\n    ");
   expect(SLICE("a\nb\n"), ESCAPE_IN_LINE, "a\\nb\\n");
 }
 
-static void json_means_the_same(void **state)
+TEST(json_means_the_same)
 {
-  (void)state;
   struct buf out = {0};
   escape_json(&out, SLICE("{\"a\":\r\"\\u001b\\n\x7f\xc2\x9b\u202e\u00e9\xff\"\n}"));
   assert_true(slice_equal(buf_slice(&out), SLICE("{\"a\": \"\\u001b\\n\\u007f\\u009b\\u202e\u00e9\\ufffd\" }")));
@@ -105,9 +101,8 @@ static void assert_harmless(struct slice text)
   }
 }
 
-static void any_text_becomes_harmless(void **state)
+TEST(any_text_becomes_harmless)
 {
-  (void)state;
   struct prng random;
   struct buf text = {0};
   struct buf once = {0};
@@ -125,16 +120,4 @@ static void any_text_becomes_harmless(void **state)
   buf_free(&text);
   buf_free(&once);
   buf_free(&twice);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(ordinary_text_stays),
-      cmocka_unit_test(what_steers_or_hides_is_shown),
-      cmocka_unit_test(newlines_are_the_callers_choice),
-      cmocka_unit_test(json_means_the_same),
-      cmocka_unit_test(any_text_becomes_harmless),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

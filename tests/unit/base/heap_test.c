@@ -1,7 +1,7 @@
 #include "base/heap.h"
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   ENTRIES = 300
@@ -20,9 +20,8 @@ static struct heap_entry *naive_min(struct heap_entry *entries)
   return min;
 }
 
-static void random_operations_agree_with_a_search(void **state)
+TEST(random_operations_agree_with_a_search)
 {
-  (void)state;
   for (uint64_t seed = 0; seed < 20; seed++) {
     struct prng p;
     prng_init(&p, seed);
@@ -54,9 +53,8 @@ static void random_operations_agree_with_a_search(void **state)
   }
 }
 
-static void equal_deadlines_come_out_in_order_of_arrival(void **state)
+TEST(equal_deadlines_come_out_in_order_of_arrival)
 {
-  (void)state;
   struct heap_entry entries[ENTRIES] = {0};
   struct heap h;
   heap_init(&h);
@@ -71,9 +69,8 @@ static void equal_deadlines_come_out_in_order_of_arrival(void **state)
   heap_free(&h);
 }
 
-static void an_entry_that_comes_back_goes_to_the_end_of_its_deadline(void **state)
+TEST(an_entry_that_comes_back_goes_to_the_end_of_its_deadline)
 {
-  (void)state;
   struct heap_entry a = {.deadline = 1};
   struct heap_entry b = {.deadline = 1};
   struct heap h;
@@ -86,9 +83,8 @@ static void an_entry_that_comes_back_goes_to_the_end_of_its_deadline(void **stat
   heap_free(&h);
 }
 
-static void deadlines_use_all_64_bits(void **state)
+TEST(deadlines_use_all_64_bits)
 {
-  (void)state;
   struct heap_entry late = {.deadline = UINT64_MAX};
   struct heap_entry soon = {.deadline = (uint64_t)INT64_MAX + 1};
   struct heap h;
@@ -97,15 +93,4 @@ static void deadlines_use_all_64_bits(void **state)
   heap_push(&h, &soon);
   assert_ptr_equal(heap_min(&h), &soon);
   heap_free(&h);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(random_operations_agree_with_a_search),
-      cmocka_unit_test(equal_deadlines_come_out_in_order_of_arrival),
-      cmocka_unit_test(an_entry_that_comes_back_goes_to_the_end_of_its_deadline),
-      cmocka_unit_test(deadlines_use_all_64_bits),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

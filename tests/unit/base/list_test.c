@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 struct item {
   int number;
@@ -24,9 +24,8 @@ static void assert_order(const struct list *list, const int *numbers, size_t cou
   assert_int_equal(i, 0);
 }
 
-static void items_keep_their_order(void **state)
+TEST(items_keep_their_order)
 {
-  (void)state;
   struct list list;
   struct item a = {.number = 1};
   struct item b = {.number = 2};
@@ -52,9 +51,8 @@ static void items_keep_their_order(void **state)
   assert_order(&list, (const int[]){2, 1, 3}, 3);
 }
 
-static void a_loop_may_free_its_item(void **state)
+TEST(a_loop_may_free_its_item)
 {
-  (void)state;
   struct list list;
   list_init(&list);
   for (int i = 0; i < 5; i++) {
@@ -75,13 +73,4 @@ static void a_loop_may_free_its_item(void **state)
     free(item);
   }
   assert_true(list_is_empty(&list));
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(items_keep_their_order),
-      cmocka_unit_test(a_loop_may_free_its_item),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   KEYS = 400
@@ -11,9 +11,8 @@ enum {
 
 static char values[KEYS];
 
-static void map_agrees_with_an_array(void **state)
+TEST(map_agrees_with_an_array)
 {
-  (void)state;
   for (uint64_t seed = 0; seed < 20; seed++) {
     struct prng p;
     prng_init(&p, seed);
@@ -62,9 +61,8 @@ static struct slice dict_key(char *room, int i)
   return slice_of(room, (size_t)(i % 20 + n));
 }
 
-static void dict_agrees_with_an_array(void **state)
+TEST(dict_agrees_with_an_array)
 {
-  (void)state;
   for (uint64_t seed = 0; seed < 20; seed++) {
     struct prng p;
     prng_init(&p, seed);
@@ -100,9 +98,8 @@ static void dict_agrees_with_an_array(void **state)
   }
 }
 
-static void dict_copies_its_keys(void **state)
+TEST(dict_copies_its_keys)
 {
-  (void)state;
   struct dict d;
   dict_init(&d);
   char key[] = "n1";
@@ -113,9 +110,8 @@ static void dict_copies_its_keys(void **state)
   dict_free(&d);
 }
 
-static void empty_tables_answer(void **state)
+TEST(empty_tables_answer)
 {
-  (void)state;
   struct map m;
   map_init(&m);
   assert_null(map_get(&m, 0));
@@ -131,9 +127,8 @@ static void empty_tables_answer(void **state)
   dict_free(&d);
 }
 
-static void the_order_of_iteration_repeats(void **state)
+TEST(the_order_of_iteration_repeats)
 {
-  (void)state;
   struct dict a;
   struct dict b;
   dict_init(&a);
@@ -149,13 +144,4 @@ static void the_order_of_iteration_repeats(void **state)
   }
   dict_free(&a);
   dict_free(&b);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(map_agrees_with_an_array), cmocka_unit_test(dict_agrees_with_an_array),      cmocka_unit_test(dict_copies_its_keys),
-      cmocka_unit_test(empty_tables_answer),      cmocka_unit_test(the_order_of_iteration_repeats),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,9 @@
 #include "base/prng.h"
 
-#include "cmocka_all.h"
+#include "test.h"
 
-static void the_seed_expands_as_splitmix64_does(void **state)
+TEST(the_seed_expands_as_splitmix64_does)
 {
-  (void)state;
   /* The first outputs of splitmix64 from state 0, as published with the generator. */
   struct prng p;
   prng_init(&p, 0);
@@ -14,9 +13,8 @@ static void the_seed_expands_as_splitmix64_does(void **state)
   assert_true(p.s[3] == UINT64_C(0xf88bb8a8724c81ec));
 }
 
-static void numbers_are_those_of_xoshiro256starstar(void **state)
+TEST(numbers_are_those_of_xoshiro256starstar)
 {
-  (void)state;
   /* Worked out by hand from the published recurrence, for the state (1, 2, 3, 4). */
   static const uint64_t expected[] = {11520, 0, 1509978240, 1215971899390074240};
   struct prng p = {.s = {1, 2, 3, 4}};
@@ -25,9 +23,8 @@ static void numbers_are_those_of_xoshiro256starstar(void **state)
   }
 }
 
-static void same_seed_same_numbers(void **state)
+TEST(same_seed_same_numbers)
 {
-  (void)state;
   struct prng a;
   struct prng b;
   struct prng c;
@@ -43,9 +40,8 @@ static void same_seed_same_numbers(void **state)
   assert_int_equal(same, 0);
 }
 
-static void below_is_uniform(void **state)
+TEST(below_is_uniform)
 {
-  (void)state;
   enum {
     ROUNDS = 100000
   };
@@ -65,9 +61,8 @@ static void below_is_uniform(void **state)
   }
 }
 
-static void below_has_no_modulo_bias(void **state)
+TEST(below_has_no_modulo_bias)
 {
-  (void)state;
   /* With a bound of 3/4 of the range, plain remainders would fall into the lowest third twice as often as elsewhere. */
   enum {
     ROUNDS = 100000
@@ -80,16 +75,4 @@ static void below_has_no_modulo_bias(void **state)
     low += prng_below(&p, bound) < bound / 3;
   }
   assert_in_range(low, ROUNDS * 32 / 100, ROUNDS * 35 / 100);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(the_seed_expands_as_splitmix64_does),
-      cmocka_unit_test(numbers_are_those_of_xoshiro256starstar),
-      cmocka_unit_test(same_seed_same_numbers),
-      cmocka_unit_test(below_is_uniform),
-      cmocka_unit_test(below_has_no_modulo_bias),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

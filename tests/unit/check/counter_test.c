@@ -2,11 +2,10 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
-static void sure_adds_leave_one_value(void **state)
+TEST(sure_adds_leave_one_value)
 {
-  (void)state;
   struct counter c;
   counter_init(&c);
   assert_int_equal(counter_allows(&c, 0), COUNTER_POSSIBLE);
@@ -21,9 +20,8 @@ static void sure_adds_leave_one_value(void **state)
   counter_free(&c); /* harmless */
 }
 
-static void an_add_of_unknown_outcome_may_count_or_not(void **state)
+TEST(an_add_of_unknown_outcome_may_count_or_not)
 {
-  (void)state;
   struct counter c;
   counter_init(&c);
   assert_int_equal(counter_add(&c, 10, true), 0);
@@ -40,9 +38,8 @@ static void an_add_of_unknown_outcome_may_count_or_not(void **state)
   counter_free(&c);
 }
 
-static void agrees_with_all_subsets(void **state)
+TEST(agrees_with_all_subsets)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 99);
   size_t impossible = 0;
@@ -85,9 +82,8 @@ static void agrees_with_all_subsets(void **state)
   assert_true(impossible > 100000);
 }
 
-static void many_small_adds_take_few_ranges(void **state)
+TEST(many_small_adds_take_few_ranges)
 {
-  (void)state;
   struct counter c;
   counter_init(&c);
   for (int i = 0; i < 20000; i++) {
@@ -101,9 +97,8 @@ static void many_small_adds_take_few_ranges(void **state)
   counter_free(&c);
 }
 
-static void too_many_ranges_are_not_certain(void **state)
+TEST(too_many_ranges_are_not_certain)
 {
-  (void)state;
   struct counter c;
   counter_init(&c);
   int64_t delta = 2;
@@ -120,9 +115,8 @@ static void too_many_ranges_are_not_certain(void **state)
   counter_free(&c);
 }
 
-static void sums_beyond_64_bits_are_refused(void **state)
+TEST(sums_beyond_64_bits_are_refused)
 {
-  (void)state;
   struct counter c;
   counter_init(&c);
   assert_int_equal(counter_add(&c, INT64_MIN, true), ERROR_TOO_LARGE);
@@ -133,14 +127,4 @@ static void sums_beyond_64_bits_are_refused(void **state)
   assert_int_equal(counter_allows(&c, 0), COUNTER_POSSIBLE);
   assert_int_equal(counter_allows(&c, -1), COUNTER_IMPOSSIBLE);
   counter_free(&c);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(sure_adds_leave_one_value),       cmocka_unit_test(an_add_of_unknown_outcome_may_count_or_not),
-      cmocka_unit_test(agrees_with_all_subsets),         cmocka_unit_test(many_small_adds_take_few_ranges),
-      cmocka_unit_test(too_many_ranges_are_not_certain), cmocka_unit_test(sums_beyond_64_bits_are_refused),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

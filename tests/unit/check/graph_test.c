@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define WW GRAPH_BIT(GRAPH_WW)
 #define WR GRAPH_BIT(GRAPH_WR)
@@ -39,9 +39,8 @@ static size_t shortest(uint32_t vertices, const char *text, struct graph_pattern
   return len;
 }
 
-static void finds_the_shortest_cycle(void **state)
+TEST(finds_the_shortest_cycle)
 {
-  (void)state;
   assert_int_equal(shortest(3, "", any), 0);
   assert_int_equal(shortest(3, "01w 12w 02w", any), 0);
   assert_int_equal(shortest(3, "01w 11w 12w", any), 0); /* nobody depends on himself */
@@ -49,9 +48,8 @@ static void finds_the_shortest_cycle(void **state)
   assert_int_equal(shortest(5, "01w 12w 23w 30w 34w 43r", any), 2);
 }
 
-static void a_pattern_says_how_often_a_kind_may_come(void **state)
+TEST(a_pattern_says_how_often_a_kind_may_come)
 {
-  (void)state;
   assert_int_equal(shortest(2, "01x 10w", single), 2);
   assert_int_equal(shortest(2, "01x 10x", single), 0);
   assert_int_equal(shortest(4, "01x 12x 20w 23w 30w 13r", single), 3); /* 0 1 3 */
@@ -62,9 +60,8 @@ static void a_pattern_says_how_often_a_kind_may_come(void **state)
   assert_int_equal(shortest(4, "01x 12w 23x 30w 10x", any), 2);
 }
 
-static void names_vertices_and_kinds_in_order(void **state)
+TEST(names_vertices_and_kinds_in_order)
 {
-  (void)state;
   struct graph g = parse(4, "12x 23w 31r 01w 13w");
   struct graph_cycle cycle;
   assert_int_equal(graph_find_cycle(&g, single, 1000, &cycle), GRAPH_FOUND);
@@ -78,9 +75,8 @@ static void names_vertices_and_kinds_in_order(void **state)
   graph_free(&g);
 }
 
-static void hubs_are_no_part_of_a_cycle(void **state)
+TEST(hubs_are_no_part_of_a_cycle)
 {
-  (void)state;
   struct graph g;
   graph_init(&g, 3);
   uint32_t a = graph_hub(&g);
@@ -103,9 +99,8 @@ static void hubs_are_no_part_of_a_cycle(void **state)
 }
 
 /* A fan links each of its own vertices to the others, and not to itself. */
-static void a_fan_leaves_one_out(void **state)
+TEST(a_fan_leaves_one_out)
 {
-  (void)state;
   for (uint32_t size = 1; size <= 4; size++) {
     for (uint32_t back = 0; back < size; back++) {
       for (uint32_t from = 0; from <= size; from++) {
@@ -123,9 +118,8 @@ static void a_fan_leaves_one_out(void **state)
   }
 }
 
-static void a_budget_may_leave_a_single_one_undecided(void **state)
+TEST(a_budget_may_leave_a_single_one_undecided)
 {
-  (void)state;
   struct graph g = parse(6, "01x 12w 23w 34w 45x 50w"); /* two, apart */
   struct graph_cycle cycle;
   assert_int_equal(graph_find_cycle(&g, single, 2, &cycle), GRAPH_UNKNOWN);
@@ -178,9 +172,8 @@ static void assert_has_pattern(const struct naive *n, const struct graph_cycle *
   }
 }
 
-static void agrees_with_a_search_through_all_paths(void **state)
+TEST(agrees_with_a_search_through_all_paths)
 {
-  (void)state;
   struct prng random;
   prng_init(&random, 7);
   size_t found = 0;
@@ -219,9 +212,8 @@ static void agrees_with_a_search_through_all_paths(void **state)
 }
 
 /* Deep enough that a recursion would not return. */
-static void a_long_cycle_takes_no_stack(void **state)
+TEST(a_long_cycle_takes_no_stack)
 {
-  (void)state;
   enum {
     LENGTH = 1000000
   };
@@ -236,19 +228,4 @@ static void a_long_cycle_takes_no_stack(void **state)
   assert_int_equal(cycle.len, LENGTH);
   graph_cycle_free(&cycle);
   graph_free(&g);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(finds_the_shortest_cycle),
-      cmocka_unit_test(a_pattern_says_how_often_a_kind_may_come),
-      cmocka_unit_test(names_vertices_and_kinds_in_order),
-      cmocka_unit_test(hubs_are_no_part_of_a_cycle),
-      cmocka_unit_test(a_fan_leaves_one_out),
-      cmocka_unit_test(a_budget_may_leave_a_single_one_undecided),
-      cmocka_unit_test(agrees_with_a_search_through_all_paths),
-      cmocka_unit_test(a_long_cycle_takes_no_stack),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "check/kafka.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   KEYS = 2,
@@ -392,9 +392,8 @@ static void print(const struct history *h)
   }
 }
 
-static void both_find_the_same(void **state)
+TEST(both_find_the_same)
 {
-  (void)state;
   static const enum kafka_anomaly roots[] = {KAFKA_INCONSISTENT_OFFSETS, KAFKA_PHANTOM,   KAFKA_ABORTED_READ,
                                              KAFKA_PRECOMMITTED_READ,    KAFKA_DUPLICATE, KAFKA_CYCLE};
   struct prng r;
@@ -444,10 +443,4 @@ static void both_find_the_same(void **state)
       fail_msg("%s came up %zu times only", kafka_anomaly_name((enum kafka_anomaly)a), seen[a]);
     }
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {cmocka_unit_test(both_find_the_same)};
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@
 
 #include "base/buf.h"
 #include "check/kafka.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 static void kafka_notation_item(struct kafka *k, const char *f, const char *word)
 {

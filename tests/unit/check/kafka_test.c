@@ -22,9 +22,8 @@ static void finds(const char *expected, const char *const *ops, size_t count, st
   kafka_free(&k);
 }
 
-static void nothing_is_wrong(void **state)
+TEST(nothing_is_wrong)
 {
-  (void)state;
   struct kafka k;
   kafka_notation_judge(&k, NULL, 0);
   kafka_free(&k);
@@ -35,9 +34,8 @@ static void nothing_is_wrong(void **state)
   FINDS("", "0 ok poll", "0 ok assign", "0 info assign x");
 }
 
-static void an_offset_with_two_messages(void **state)
+TEST(an_offset_with_two_messages)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_INCONSISTENT_OFFSETS, "inconsistent-offsets 1", "0 ok send xa7", "1 ok send xb7", "2 ok poll xa7");
   assert_int_equal(c.offset, 7);
@@ -48,16 +46,14 @@ static void an_offset_with_two_messages(void **state)
 }
 
 /* What it was told is known to have happened only if somebody saw a part of it. */
-static void an_offset_of_an_operation_that_may_not_have_happened(void **state)
+TEST(an_offset_of_an_operation_that_may_not_have_happened)
 {
-  (void)state;
   FINDS("", "0 info send xa0 ya", "1 ok send xb0", "2 ok poll xb0");
   FINDS("inconsistent-offsets 1", "0 info send xa0 ya", "1 ok send xb0", "2 ok poll ya5 xb0");
 }
 
-static void messages_that_should_not_be_there(void **state)
+TEST(messages_that_should_not_be_there)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_ABORTED_READ, "G1a 1", "0 fail send xa ya", "1 ok poll xa0");
   assert_int_equal(c.op, 1);
@@ -76,9 +72,8 @@ static void messages_that_should_not_be_there(void **state)
 }
 
 /* Nobody polls what is not there yet, and yet there is no order for them. */
-static void operations_in_a_circle(void **state)
+TEST(operations_in_a_circle)
 {
-  (void)state;
   struct kafka k;
   struct buf found = {0};
   kafka_init(&k);
@@ -112,9 +107,8 @@ static void operations_in_a_circle(void **state)
   buf_free(&found);
 }
 
-static void one_message_twice(void **state)
+TEST(one_message_twice)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_DUPLICATE, "duplicate 1", "0 ok send xa1", "0 info send xb", "1 ok poll xb2 xa3", "2 ok poll xb2 xa3 xa9");
   assert_int_equal(c.offset, 1);
@@ -124,9 +118,8 @@ static void one_message_twice(void **state)
   FINDS("duplicate 1, unseen 1", "0 ok send xa1", "0 fail send xb2", "1 fail poll xa11");
 }
 
-static void lost_messages(void **state)
+TEST(lost_messages)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_LOST_WRITE, "lost-write 2, unseen 1, int-send-skip 1", "0 ok send xa0", "0 ok txn >xb1 >xd3", "1 info send xc",
         "0 ok poll xc2");
@@ -143,16 +136,14 @@ static void lost_messages(void **state)
 }
 
 /* An operation of unknown outcome happened if somebody saw a part of it: then all of it can be lost. */
-static void lost_parts(void **state)
+TEST(lost_parts)
 {
-  (void)state;
   FINDS("", "0 info send xa yb0", "1 info send yc", "3 ok poll yc1");
   FINDS("lost-write 1", "0 info send xa yb0", "1 info send yc", "2 ok poll xa0", "3 ok poll yc1");
 }
 
-static void polls_of_one_process_skip(void **state)
+TEST(polls_of_one_process_skip)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_POLL_SKIP, "poll-skip 1", "3 ok send xa1 xb2 xc3 xd4", "0 ok poll xa1 xb2", "1 ok poll xc3", "0 ok poll xd4");
   assert_int_equal(c.value, 'c');
@@ -163,17 +154,15 @@ static void polls_of_one_process_skip(void **state)
 }
 
 /* What failed, or may have, left the process where it was; and is held to that itself. */
-static void failed_polls_do_not_advance(void **state)
+TEST(failed_polls_do_not_advance)
 {
-  (void)state;
   FINDS("", "0 ok send xa0 xb1 xc2", "1 ok txn <xa0", "1 fail txn <xb1 <xc2", "1 info txn <xb1 <xc2", "1 ok txn <xb1 <xc2");
   FINDS("poll-skip 2", "0 ok send xa0 xb1 xc2 xd3 xe4 xf5", "2 ok poll xa0 xb1 xc2 xd3 xe4 xf5", "1 ok txn <xa0", "1 fail txn <xb1 <xc2",
         "1 fail txn <xd3 <xe4", "1 ok txn <xf5");
 }
 
-static void a_process_polls_what_it_has_polled(void **state)
+TEST(a_process_polls_what_it_has_polled)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_NONMONOTONIC_POLL, "nonmonotonic-poll 1", "1 ok send xa1 xb2 xc3 xd4", "0 ok poll xa1 xb2 xc3", "0 ok poll xb2 xc3 xd4");
   assert_int_equal(c.value, 'b');
@@ -185,9 +174,8 @@ static void a_process_polls_what_it_has_polled(void **state)
   FINDS("nonmonotonic-poll 1", "1 ok send xa1", "0 ok poll xa1", "0 ok poll", "0 ok poll xa1");
 }
 
-static void assignments_excuse_jumps(void **state)
+TEST(assignments_excuse_jumps)
 {
-  (void)state;
 #define JUMPS(expected, ...)                                                                                                               \
   FINDS(expected, "1 ok send xa1 xb2 xc3 xd4", "2 ok poll xa1 xb2 xc3 xd4", "0 ok poll xa1", __VA_ARGS__, "0 ok poll xc3")
 #define RETURNS(expected, ...) FINDS(expected, "1 ok send xa1 xb2", "0 ok poll xa1 xb2", __VA_ARGS__, "0 ok poll xa1")
@@ -205,9 +193,8 @@ static void assignments_excuse_jumps(void **state)
 #undef RETURNS
 }
 
-static void order_within_an_operation(void **state)
+TEST(order_within_an_operation)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_INTERNAL_POLL_SKIP, "int-poll-skip 2", "1 ok send xa1 xb2 xd4", "2 ok poll xb2", "0 ok poll xa1 xd4",
         "3 ok txn <xa1 <xd4");
@@ -222,9 +209,8 @@ static void order_within_an_operation(void **state)
   FINDS("", "1 ok send xa1 yb1 xc3 yd3", "0 ok poll xa1 yb1 xc3 yd3");
 }
 
-static void order_of_sends(void **state)
+TEST(order_of_sends)
 {
-  (void)state;
 #define SENDS(expected, ...) FINDS(expected, "0 ok send xc3 xd4", __VA_ARGS__, "0 ok send xa1 xb2", "9 ok poll xa1 xb2 xc3 xd4")
   SENDS("nonmonotonic-send 1", "0 ok assign x y");
   SENDS("", "0 ok assign y");
@@ -238,9 +224,8 @@ static void order_of_sends(void **state)
   FINDS("int-send-skip 1", "0 ok send xa1 xc", "1 info send xb", "2 ok poll xa1 xb2 xc3");
 }
 
-static void messages_that_nobody_has_seen_yet(void **state)
+TEST(messages_that_nobody_has_seen_yet)
 {
-  (void)state;
   struct kafka_case c;
   SHOWS(&c, KAFKA_UNSEEN, "unseen 2", "0 ok send xa0", "0 ok send xb1", "0 ok send xc", "1 ok poll xa0");
   assert_int_equal(c.value, 'b');
@@ -249,17 +234,15 @@ static void messages_that_nobody_has_seen_yet(void **state)
 }
 
 /* Whoever goes by is told of what is there, not of what is gone. */
-static void a_loss_is_said_once(void **state)
+TEST(a_loss_is_said_once)
 {
-  (void)state;
   FINDS("lost-write 1", "0 ok send xa0", "0 ok send xb1", "0 ok send xc2", "1 ok poll xa0", "1 ok poll xc2", "2 ok poll xa0 xc2");
   FINDS("lost-write 1, int-poll-skip 1", "0 ok send xa0 xb1 xc2 xd3 xe4", "1 ok poll xa0 xc2 xd3 xe4", "2 ok poll xa0 xd3 xe4");
 }
 
 /* Those are kept that came first. */
-static void many_cases(void **state)
+TEST(many_cases)
 {
-  (void)state;
   struct kafka k;
   kafka_init(&k);
   for (uint32_t i = 0; i < 100; i++) {
@@ -274,28 +257,4 @@ static void many_cases(void **state)
     assert_int_equal(f->cases[i].op, i);
   }
   kafka_free(&k);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(nothing_is_wrong),
-      cmocka_unit_test(an_offset_with_two_messages),
-      cmocka_unit_test(an_offset_of_an_operation_that_may_not_have_happened),
-      cmocka_unit_test(messages_that_should_not_be_there),
-      cmocka_unit_test(operations_in_a_circle),
-      cmocka_unit_test(one_message_twice),
-      cmocka_unit_test(lost_messages),
-      cmocka_unit_test(lost_parts),
-      cmocka_unit_test(polls_of_one_process_skip),
-      cmocka_unit_test(failed_polls_do_not_advance),
-      cmocka_unit_test(a_process_polls_what_it_has_polled),
-      cmocka_unit_test(assignments_excuse_jumps),
-      cmocka_unit_test(order_within_an_operation),
-      cmocka_unit_test(order_of_sends),
-      cmocka_unit_test(messages_that_nobody_has_seen_yet),
-      cmocka_unit_test(a_loss_is_said_once),
-      cmocka_unit_test(many_cases),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 #include "base/prng.h"
 #include "check/cas_register.h"
 #include "check/naive.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define NEVER LINEAR_NEVER
 
@@ -55,9 +55,8 @@ static enum linear_verdict verdict_of(const struct linear_op *ops, size_t count)
 
 /* ---- one thing wrong at a time ---- */
 
-static void judges_histories_that_are_wrong_in_one_way(void **state)
+TEST(judges_histories_that_are_wrong_in_one_way)
 {
-  (void)state;
   struct linear_result r;
   judge(NULL, 0, false, 10, &r);
   assert_int_equal(r.verdict, LINEAR_VALID);
@@ -83,9 +82,8 @@ static void judges_histories_that_are_wrong_in_one_way(void **state)
   assert_int_equal(VERDICT(write_op(0, 1, 1), failed_op(2, 3, 2)), LINEAR_VALID);
 }
 
-static void an_unknown_outcome_may_be_either(void **state)
+TEST(an_unknown_outcome_may_be_either)
 {
-  (void)state;
   assert_int_equal(VERDICT(write_op(0, NEVER, 1), read_op(1, 2, 0)), LINEAR_VALID);
   assert_int_equal(VERDICT(write_op(0, NEVER, 1), read_op(1, 2, 1)), LINEAR_VALID);
   assert_int_equal(VERDICT(write_op(0, NEVER, 1), read_op(1, 2, 0), read_op(3, 4, 1)), LINEAR_VALID);
@@ -103,9 +101,8 @@ static void an_unknown_outcome_may_be_either(void **state)
   assert_int_equal(VERDICT(cas_op(0, NEVER, 2, 1), write_op(1, 2, 2), read_op(3, 4, 1)), LINEAR_VALID);
 }
 
-static void explains_what_cannot_be_placed(void **state)
+TEST(explains_what_cannot_be_placed)
 {
-  (void)state;
   const struct linear_op ops[] = {
       write_op(0, 1, 3),  read_op(2, 3, 3),   write_op(4, 5, 1), write_op(6, NEVER, 7), /* may have happened long ago */
       write_op(8, 12, 2), read_op(9, 11, 5),                                            /* sees what nobody wrote */
@@ -132,9 +129,8 @@ static void explains_what_cannot_be_placed(void **state)
   linear_result_free(&r); /* harmless */
 }
 
-static void judges_every_key_alone(void **state)
+TEST(judges_every_key_alone)
 {
-  (void)state;
   const struct linear_op ops[] = {
       of_key(7, write_op(0, 1, 1)), of_key(9, write_op(2, 3, 2)), of_key(8, read_op(4, 5, 0)),
       of_key(9, read_op(6, 7, 1)),  of_key(7, read_op(8, 9, 2)),  of_key(8, write_op(10, 11, 1)),
@@ -250,9 +246,8 @@ static void all_histories(const struct linear_op *kinds, size_t kind_count, size
   }
 }
 
-static void agrees_with_all_orders_of_up_to_three_operations(void **state)
+TEST(agrees_with_all_orders_of_up_to_three_operations)
 {
-  (void)state;
   const struct linear_op kinds[] = {
       read_op(0, 1, 0),       read_op(0, 1, 1),       read_op(0, 1, 2),      write_op(0, 1, 1),      write_op(0, 1, 2),
       cas_op(0, 1, 0, 1),     cas_op(0, 1, 1, 2),     cas_op(0, 1, 2, 1),    cas_op(0, 1, 1, 1),     failed_op(0, 1, 0),
@@ -267,9 +262,8 @@ static void agrees_with_all_orders_of_up_to_three_operations(void **state)
   assert_true(t.invalid > 10000);
 }
 
-static void agrees_with_all_orders_of_four_operations(void **state)
+TEST(agrees_with_all_orders_of_four_operations)
 {
-  (void)state;
   const struct linear_op kinds[] = {
       read_op(0, 1, 1),   read_op(0, 1, 2),   write_op(0, 1, 1),     write_op(0, 1, 2),
       cas_op(0, 1, 1, 2), failed_op(0, 1, 1), write_op(0, NEVER, 1), cas_op(0, NEVER, 1, 2),
@@ -329,9 +323,8 @@ static size_t simulate(struct prng *p, struct linear_op *ops, size_t count, size
   return begun;
 }
 
-static void random_small_histories_agree_with_all_orders(void **state)
+TEST(random_small_histories_agree_with_all_orders)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 2024);
   size_t invalid = 0;
@@ -348,9 +341,8 @@ static void random_small_histories_agree_with_all_orders(void **state)
   assert_true(invalid > 200);
 }
 
-static void a_real_register_is_always_valid(void **state)
+TEST(a_real_register_is_always_valid)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 7);
   for (int i = 0; i < 100; i++) {
@@ -360,9 +352,8 @@ static void a_real_register_is_always_valid(void **state)
   }
 }
 
-static void a_value_out_of_nowhere_is_always_found(void **state)
+TEST(a_value_out_of_nowhere_is_always_found)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 8);
   for (int i = 0; i < 100; i++) {
@@ -383,9 +374,8 @@ static void a_value_out_of_nowhere_is_always_found(void **state)
 
 /* ---- effort ---- */
 
-static void long_histories_take_no_recursion(void **state)
+TEST(long_histories_take_no_recursion)
 {
-  (void)state;
   static struct linear_op ops[50000];
   struct prng p;
   prng_init(&p, 3);
@@ -397,9 +387,8 @@ static void long_histories_take_no_recursion(void **state)
   linear_result_free(&r);
 }
 
-static void equal_operations_of_unknown_outcome_are_not_tried_in_every_order(void **state)
+TEST(equal_operations_of_unknown_outcome_are_not_tried_in_every_order)
 {
-  (void)state;
   struct linear_op ops[42];
   for (size_t i = 0; i < 40; i++) {
     ops[i] = write_op(i, NEVER, 1 + i % 2);
@@ -424,9 +413,8 @@ static size_t hopeless(struct linear_op *ops, size_t writes, uint64_t key, size_
   return writes + 1;
 }
 
-static void a_budget_that_runs_out_is_no_verdict(void **state)
+TEST(a_budget_that_runs_out_is_no_verdict)
 {
-  (void)state;
   struct linear_op ops[31];
   size_t count = hopeless(ops, 30, 5, 0);
   struct linear_result r;
@@ -448,9 +436,8 @@ static void a_budget_that_runs_out_is_no_verdict(void **state)
   linear_result_free(&r);
 }
 
-static void a_hard_key_does_not_hide_a_wrong_one(void **state)
+TEST(a_hard_key_does_not_hide_a_wrong_one)
 {
-  (void)state;
   struct linear_op ops[100];
   size_t count = hopeless(ops, 30, 1, 0);
   count += hopeless(ops + count, 30, 2, 1000);
@@ -494,9 +481,8 @@ static bool lock_step(void *arg, uint64_t state, const struct linear_op *op, uin
   return state != op->a;
 }
 
-static void the_model_is_the_callers(void **state)
+TEST(the_model_is_the_callers)
 {
-  (void)state;
   size_t steps = 0;
   struct linear_model lock = {.key = lock_key, .init = lock_init, .step = lock_step, .arg = &steps};
   struct linear_op ops[] = {
@@ -518,25 +504,4 @@ static void the_model_is_the_callers(void **state)
   assert_int_equal(r.failures[0].key, 4);
   assert_int_equal(r.failures[0].op, 2);
   linear_result_free(&r);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(judges_histories_that_are_wrong_in_one_way),
-      cmocka_unit_test(an_unknown_outcome_may_be_either),
-      cmocka_unit_test(explains_what_cannot_be_placed),
-      cmocka_unit_test(judges_every_key_alone),
-      cmocka_unit_test(agrees_with_all_orders_of_up_to_three_operations),
-      cmocka_unit_test(agrees_with_all_orders_of_four_operations),
-      cmocka_unit_test(random_small_histories_agree_with_all_orders),
-      cmocka_unit_test(a_real_register_is_always_valid),
-      cmocka_unit_test(a_value_out_of_nowhere_is_always_found),
-      cmocka_unit_test(long_histories_take_no_recursion),
-      cmocka_unit_test(equal_operations_of_unknown_outcome_are_not_tried_in_every_order),
-      cmocka_unit_test(a_budget_that_runs_out_is_no_verdict),
-      cmocka_unit_test(a_hard_key_does_not_hide_a_wrong_one),
-      cmocka_unit_test(the_model_is_the_callers),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

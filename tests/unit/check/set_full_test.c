@@ -4,7 +4,7 @@
 
 #include "base/prng.h"
 #include "check/quantile.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define MS INT64_C(1000000)
 
@@ -62,9 +62,8 @@ static void judge(const struct event *events, size_t count, struct set_full_resu
 
 #define JUDGE(r, ...) judge((const struct event[]){__VA_ARGS__}, sizeof((const struct event[]){__VA_ARGS__}) / sizeof(struct event), (r))
 
-static void an_element_that_stays_is_stable(void **state)
+TEST(an_element_that_stays_is_stable)
 {
-  (void)state;
   struct set_full_result r;
   JUDGE(&r, {ADD, 0, 0, 0}, {ADDED, 1, 0, 0}, {READ, 2, 0, 0}, {READ_DONE, 3, 0, "a"});
   assert_int_equal(r.verdict, SET_FULL_VALID);
@@ -78,9 +77,8 @@ static void an_element_that_stays_is_stable(void **state)
   set_full_result_free(&r);
 }
 
-static void nothing_stable_is_unknown(void **state)
+TEST(nothing_stable_is_unknown)
 {
-  (void)state;
   struct set_full_result r;
   judge(NULL, 0, &r);
   assert_int_equal(r.verdict, SET_FULL_UNKNOWN);
@@ -96,9 +94,8 @@ static void nothing_stable_is_unknown(void **state)
   set_full_result_free(&r);
 }
 
-static void an_element_that_is_gone_is_lost(void **state)
+TEST(an_element_that_is_gone_is_lost)
 {
-  (void)state;
   struct set_full_result r;
   JUDGE(&r, {ADD, 0, 0, 0}, {ADDED, 1, 0, 0}, {READ, 2, 0, 0}, {READ_DONE, 3, 0, ""});
   assert_int_equal(r.verdict, SET_FULL_INVALID);
@@ -116,9 +113,8 @@ static void an_element_that_is_gone_is_lost(void **state)
   set_full_result_free(&r);
 }
 
-static void reads_are_ordered_by_their_invocation(void **state)
+TEST(reads_are_ordered_by_their_invocation)
 {
-  (void)state;
   struct set_full_result r;
   /* The read that does not show it ends last, but began before the one that does. */
   JUDGE(&r, {ADD, 0, 0, 0}, {ADDED, 1, 0, 0}, {READ, 2, 0, 0}, {READ, 3, 1, 0}, {READ_DONE, 4, 1, "a"}, {READ_DONE, 9, 0, ""});
@@ -141,9 +137,8 @@ static void reads_are_ordered_by_their_invocation(void **state)
   set_full_result_free(&r);
 }
 
-static void latencies_are_whole_milliseconds(void **state)
+TEST(latencies_are_whole_milliseconds)
 {
-  (void)state;
   struct set_full s = {0};
   struct set_full_result r;
   set_full_add_invoked(&s, 0);
@@ -161,9 +156,8 @@ static void latencies_are_whole_milliseconds(void **state)
   set_full_free(&s);
 }
 
-static void what_is_odd_is_counted_but_not_judged(void **state)
+TEST(what_is_odd_is_counted_but_not_judged)
 {
-  (void)state;
   struct set_full_result r;
   JUDGE(&r, {ADD, 0, 0, 0}, {ADDED, 1, 0, 0}, {READ, 2, 0, 0}, {READ_DONE, 3, 0, "aba"}, {ADD, 4, 2, 0}, {READ, 5, 0, 0},
         {READ_DONE, 6, 0, "aaac"});
@@ -178,9 +172,8 @@ static void what_is_odd_is_counted_but_not_judged(void **state)
   set_full_result_free(&r);
 }
 
-static void a_second_add_starts_anew(void **state)
+TEST(a_second_add_starts_anew)
 {
-  (void)state;
   struct set_full_result r;
   JUDGE(&r, {ADD, 0, 0, 0}, {ADDED, 1, 0, 0}, {READ, 2, 0, 0}, {READ_DONE, 3, 0, ""}, {ADD, 4, 0, 0});
   assert_int_equal(r.attempt_count, 1);
@@ -273,9 +266,8 @@ static void all_interleavings(struct event *events, size_t len, unsigned next[4]
   }
 }
 
-static void agrees_with_the_rules_on_all_small_histories(void **state)
+TEST(agrees_with_the_rules_on_all_small_histories)
 {
-  (void)state;
   size_t outcomes[4] = {0};
   for (unsigned ends = 0; ends < 2; ends++) {
     for (unsigned shows = 0; shows < 16; shows += 2) {
@@ -289,9 +281,8 @@ static void agrees_with_the_rules_on_all_small_histories(void **state)
   }
 }
 
-static void agrees_with_the_rules_on_random_histories(void **state)
+TEST(agrees_with_the_rules_on_random_histories)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 5);
   size_t outcomes[4] = {0};
@@ -332,9 +323,8 @@ static void agrees_with_the_rules_on_random_histories(void **state)
   assert_true(outcomes[SET_FULL_STABLE] > 1000);
 }
 
-static void quantiles_are_elements(void **state)
+TEST(quantiles_are_elements)
 {
-  (void)state;
   assert_int_equal(quantile_place(1, 0), 0);
   assert_int_equal(quantile_place(1, 1), 0);
   assert_int_equal(quantile_place(10, 0.5), 5);
@@ -342,21 +332,4 @@ static void quantiles_are_elements(void **state)
   assert_int_equal(quantile_place(100, 0.99), 99);
   assert_int_equal(quantile_place(100, 1), 99);
   assert_int_equal(quantile_place(20, 0.95), 19);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(an_element_that_stays_is_stable),
-      cmocka_unit_test(nothing_stable_is_unknown),
-      cmocka_unit_test(an_element_that_is_gone_is_lost),
-      cmocka_unit_test(reads_are_ordered_by_their_invocation),
-      cmocka_unit_test(latencies_are_whole_milliseconds),
-      cmocka_unit_test(what_is_odd_is_counted_but_not_judged),
-      cmocka_unit_test(a_second_add_starts_anew),
-      cmocka_unit_test(agrees_with_the_rules_on_all_small_histories),
-      cmocka_unit_test(agrees_with_the_rules_on_random_histories),
-      cmocka_unit_test(quantiles_are_elements),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "check/txn.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define TRANSACTIONS_MAX 32
 #define OPS_MAX          256

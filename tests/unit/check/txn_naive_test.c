@@ -198,9 +198,8 @@ static void compare(struct prng *random, enum txn_data data, bool is_spoilt, siz
   txn_result_free(&r);
 }
 
-static void lists_are_judged_as_by_trying_all_orders(void **state)
+TEST(lists_are_judged_as_by_trying_all_orders)
 {
-  (void)state;
   struct prng random;
   size_t verdicts[3][2] = {0};
   prng_init(&random, 1);
@@ -213,9 +212,8 @@ static void lists_are_judged_as_by_trying_all_orders(void **state)
   assert_true(verdicts[REAL_ORDER][true] > verdicts[PROCESS_ORDER][true] && verdicts[PROCESS_ORDER][true] > verdicts[ANY_ORDER][true]);
 }
 
-static void registers_are_never_convicted_wrongly(void **state)
+TEST(registers_are_never_convicted_wrongly)
 {
-  (void)state;
   struct prng random;
   size_t verdicts[3][2] = {0};
   prng_init(&random, 2);
@@ -227,9 +225,8 @@ static void registers_are_never_convicted_wrongly(void **state)
   }
 }
 
-static void nonsense_is_judged_as_well(void **state)
+TEST(nonsense_is_judged_as_well)
 {
-  (void)state;
   struct prng random;
   size_t verdicts[3][2] = {0};
   prng_init(&random, 3);
@@ -238,14 +235,4 @@ static void nonsense_is_judged_as_well(void **state)
     compare(&random, TXN_REGISTERS, true, verdicts);
   }
   assert_true(verdicts[ANY_ORDER][true] > 3000);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(lists_are_judged_as_by_trying_all_orders),
-      cmocka_unit_test(registers_are_never_convicted_wrongly),
-      cmocka_unit_test(nonsense_is_judged_as_well),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -64,9 +64,8 @@ static void judge_all(const struct example *examples, size_t count, enum txn_dat
 
 #define JUDGE_ALL(examples, data) judge_all(examples, sizeof(examples) / sizeof *(examples), data)
 
-static void judges_lists(void **state)
+TEST(judges_lists)
 {
-  (void)state;
   static const struct example examples[] = {
       {"", ""},
       {"x+1", ""},
@@ -116,9 +115,8 @@ static void judges_lists(void **state)
   JUDGE_ALL(examples, TXN_LISTS);
 }
 
-static void judges_registers(void **state)
+TEST(judges_registers)
 {
-  (void)state;
   static const struct example examples[] = {
       {"x: | x=1 | x:1 | x=2 | x:2 | x:1", ""}, /* which one came first is not known */
       {"x=1 x:1 x=2 x:2 | x:2", ""},
@@ -164,9 +162,8 @@ static struct transactions in_order(const char *const *texts, size_t count)
                                           sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))}[0],                                \
         data)
 
-static void a_process_goes_forward(void **state)
+TEST(a_process_goes_forward)
 {
-  (void)state;
   assert_string_equal(IN_ORDER(TXN_LISTS, "1x+1", "1x:1"), "");
   assert_string_equal(IN_ORDER(TXN_LISTS, "1x+1", "1x:", "2x:1"), "G-single-process");
   assert_string_equal(IN_ORDER(TXN_LISTS, "1x+1", "1y+1", "1x:"), "G-single-process"); /* with another one in between */
@@ -175,9 +172,8 @@ static void a_process_goes_forward(void **state)
   assert_string_equal(IN_ORDER(TXN_REGISTERS, "1x:1", "1x=1"), "G1c-process");
 }
 
-static void what_ended_comes_before_what_begins(void **state)
+TEST(what_ended_comes_before_what_begins)
 {
-  (void)state;
   assert_string_equal(IN_ORDER(TXN_LISTS, "1x+1", "2x:1"), "");
   assert_string_equal(IN_ORDER(TXN_LISTS, "1x+1", "2x:", "3x:1"), "G-single-realtime");
   assert_string_equal(IN_ORDER(TXN_LISTS, "1x+1", "2x+2", "3x:21"), "G0-realtime");
@@ -191,9 +187,8 @@ static void what_ended_comes_before_what_begins(void **state)
   assert_string_equal(IN_ORDER(TXN_LISTS, "1!x+1", "2x:", "3x:"), "");
 }
 
-static void what_overlaps_has_no_order(void **state)
+TEST(what_overlaps_has_no_order)
 {
-  (void)state;
   struct transactions t;
   transactions_init(&t);
   transactions_add(&t, 1, 0, 3, "x+1");
@@ -206,9 +201,8 @@ static void what_overlaps_has_no_order(void **state)
 
 /* ---- witnesses ---- */
 
-static void a_cycle_says_which_operations_link_it(void **state)
+TEST(a_cycle_says_which_operations_link_it)
 {
-  (void)state;
   struct transactions t = together("z+1 x+1 y+1 | x:1 z:1 y:");
   struct txn_result r;
   txn_check(&t.history, TXN_LISTS, &r);
@@ -225,9 +219,8 @@ static void a_cycle_says_which_operations_link_it(void **state)
   txn_result_free(&r);
 }
 
-static void cases_are_counted_and_the_first_is_shown(void **state)
+TEST(cases_are_counted_and_the_first_is_shown)
 {
-  (void)state;
   struct transactions t = together("!x+1 | y+1 | x:1 | x:1 y:1 | x:1");
   struct txn_result r;
   txn_check(&t.history, TXN_LISTS, &r);
@@ -241,28 +234,12 @@ static void cases_are_counted_and_the_first_is_shown(void **state)
   txn_result_free(&r); /* harmless */
 }
 
-static void nothing_can_be_said_if_a_value_is_written_twice(void **state)
+TEST(nothing_can_be_said_if_a_value_is_written_twice)
 {
-  (void)state;
   struct transactions t = together("x+1 | y+1 | y+2 x+1 | x:");
   struct txn_result r;
   txn_check(&t.history, TXN_LISTS, &r);
   assert_int_equal(r.repeated_op, 3);
   assert_string_equal(found(&r), "");
   txn_result_free(&r);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(judges_lists),
-      cmocka_unit_test(judges_registers),
-      cmocka_unit_test(a_process_goes_forward),
-      cmocka_unit_test(what_ended_comes_before_what_begins),
-      cmocka_unit_test(what_overlaps_has_no_order),
-      cmocka_unit_test(a_cycle_says_which_operations_link_it),
-      cmocka_unit_test(cases_are_counted_and_the_first_is_shown),
-      cmocka_unit_test(nothing_can_be_said_if_a_value_is_written_twice),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

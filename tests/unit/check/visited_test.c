@@ -1,11 +1,10 @@
 #include "check/visited.h"
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
-static void equal_hashes_are_not_equal_configurations(void **state)
+TEST(equal_hashes_are_not_equal_configurations)
 {
-  (void)state;
   struct visited s;
   visited_init(&s);
   const uint64_t sure[] = {~UINT64_C(0), 5, 6};
@@ -37,9 +36,8 @@ static void equal_hashes_are_not_equal_configurations(void **state)
   visited_free(&s);
 }
 
-static void what_another_configuration_makes_needless_is_left_out(void **state)
+TEST(what_another_configuration_makes_needless_is_left_out)
 {
-  (void)state;
   struct visited s;
   visited_init(&s);
   const uint64_t sure[] = {1, 2};
@@ -58,9 +56,8 @@ static void what_another_configuration_makes_needless_is_left_out(void **state)
   visited_free(&s);
 }
 
-static void of_many_in_a_group_none_is_added_twice(void **state)
+TEST(of_many_in_a_group_none_is_added_twice)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 4);
   struct visited s;
@@ -84,9 +81,8 @@ static void of_many_in_a_group_none_is_added_twice(void **state)
   visited_free(&s);
 }
 
-static void agrees_with_a_list_while_it_grows(void **state)
+TEST(agrees_with_a_list_while_it_grows)
 {
-  (void)state;
   static bool added[1 << 16];
   struct prng p;
   prng_init(&p, 1);
@@ -111,9 +107,8 @@ static void agrees_with_a_list_while_it_grows(void **state)
   visited_free(&s);
 }
 
-static void is_full_by_number_or_by_memory(void **state)
+TEST(is_full_by_number_or_by_memory)
 {
-  (void)state;
   struct visited s;
   visited_init(&s);
   uint64_t bits[400] = {0};
@@ -130,16 +125,4 @@ static void is_full_by_number_or_by_memory(void **state)
   visited_add(&s, &c);
   assert_true(visited_is_full(&s, 10));
   visited_free(&s);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(equal_hashes_are_not_equal_configurations),
-      cmocka_unit_test(what_another_configuration_makes_needless_is_left_out),
-      cmocka_unit_test(of_many_in_a_group_none_is_added_twice),
-      cmocka_unit_test(agrees_with_a_list_while_it_grows),
-      cmocka_unit_test(is_full_by_number_or_by_memory),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

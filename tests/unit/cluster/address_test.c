@@ -1,13 +1,12 @@
 /* Addresses on the command line. */
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 #include "cluster/address.h"
 
-static void test_addresses(void **state)
+TEST(test_addresses)
 {
-  (void)state;
   static const struct {
     const char *text;
     const char *host;
@@ -32,9 +31,8 @@ static void test_addresses(void **state)
   }
 }
 
-static void test_what_is_no_address_is_refused(void **state)
+TEST(test_what_is_no_address_is_refused)
 {
-  (void)state;
   static const char *const cases[][2] = {
       {"localhost", "there is no port"}, {"::1:7000", "brackets"}, {"a:", "the port"},
       {"a:65536", "the port"},           {"a:-1", "the port"},     {"a:12x", "the port"},
@@ -49,9 +47,8 @@ static void test_what_is_no_address_is_refused(void **state)
   }
 }
 
-static void test_listening(void **state)
+TEST(test_listening)
 {
-  (void)state;
   struct address a = {.host = "127.0.0.1", .port = "0"};
   struct buf name = {0};
   int fd = address_listen(&a, &name);
@@ -67,14 +64,4 @@ static void test_listening(void **state)
   assert_non_null(strstr(name.data, "in use"));
   close(fd);
   buf_free(&name);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_addresses),
-      cmocka_unit_test(test_what_is_no_address_is_refused),
-      cmocka_unit_test(test_listening),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

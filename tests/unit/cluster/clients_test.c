@@ -177,7 +177,7 @@ static void say(int fd, const char *text)
   write_all(fd, text, strlen(text));
 }
 
-static void test_who_ends_its_side_still_gets_replies(void **state)
+TEST_IN(set_up, tear_down, test_who_ends_its_side_still_gets_replies)
 {
   struct world *w = *state;
   int fd = net_connect(&w->at);
@@ -193,7 +193,7 @@ static void test_who_ends_its_side_still_gets_replies(void **state)
   close(fd);
 }
 
-static void test_too_many_requests_wait(void **state)
+TEST_IN(set_up, tear_down, test_too_many_requests_wait)
 {
   struct world *w = *state;
   int fd = net_connect(&w->at);
@@ -214,7 +214,7 @@ static void test_too_many_requests_wait(void **state)
   close(fd);
 }
 
-static void test_who_is_idle_is_left(void **state)
+TEST_IN(set_up_impatient, tear_down, test_who_is_idle_is_left)
 {
   struct world *w = *state;
   int idle = net_connect(&w->at);
@@ -235,7 +235,7 @@ static void test_who_is_idle_is_left(void **state)
   close(busy);
 }
 
-static void test_a_line_in_pieces(void **state)
+TEST_IN(set_up, tear_down, test_a_line_in_pieces)
 {
   struct world *w = *state;
   int fd = net_connect(&w->at);
@@ -271,7 +271,7 @@ static void answer_much(struct world *w, int msg_id, size_t size)
 }
 
 /* It is not read from while much waits for it, and gets everything once it reads. */
-static void test_who_does_not_read_is_not_read_from(void **state)
+TEST_IN(set_up, tear_down, test_who_does_not_read_is_not_read_from)
 {
   struct world *w = *state;
   int fd = net_connect(&w->at);
@@ -288,7 +288,7 @@ static void test_who_does_not_read_is_not_read_from(void **state)
 }
 
 /* More waits for it than all may keep here: it gets that as long as it goes on, and is left when it does not. */
-static void test_who_reads_slowly_gets_everything(void **state)
+TEST_IN(set_up, tear_down, test_who_reads_slowly_gets_everything)
 {
   enum {
     SIZE = 48u << 20,
@@ -316,7 +316,7 @@ static void test_who_reads_slowly_gets_everything(void **state)
 }
 
 /* One that does not read has filled the room. Another one is told that its large reply is lost, and goes on. */
-static void test_a_reply_without_room_is_an_error(void **state)
+TEST_IN(set_up, tear_down, test_a_reply_without_room_is_an_error)
 {
   struct world *w = *state;
   int fds[2];
@@ -335,7 +335,7 @@ static void test_a_reply_without_room_is_an_error(void **state)
 }
 
 /* A browser may have a certificate that counts here, and may also speak to the port as if there was no TLS. */
-static void test_http_is_left_with_tls_too(void **state)
+TEST_IN(set_up_encrypted, tear_down, test_http_is_left_with_tls_too)
 {
   static const char page[] = "POST / HTTP/1.1\r\nHost: n1\r\n\r\n\n{\"body\":{\"type\":\"x\",\"msg_id\":1}}\n";
   struct world *w = *state;
@@ -355,7 +355,7 @@ static void test_http_is_left_with_tls_too(void **state)
 }
 
 /* Who is silent may be so for long, but not before it has said who it is. */
-static void test_a_handshake_has_a_deadline(void **state)
+TEST_IN(set_up_encrypted, tear_down, test_a_handshake_has_a_deadline)
 {
   struct world *w = *state;
   int fd = net_connect(&w->at);
@@ -388,7 +388,7 @@ static size_t send_some(int fd, const struct buf *lines, size_t at)
 }
 
 /* Of what nobody can answer in time no more is read; each may have one request under way all the same. */
-static void test_who_asks_for_much_is_not_read_from(void **state)
+TEST_IN(set_up, tear_down, test_who_asks_for_much_is_not_read_from)
 {
   enum {
     SIZE = 900000,
@@ -443,7 +443,7 @@ static void test_who_asks_for_much_is_not_read_from(void **state)
 }
 
 /* Together they would fill the memory: some are told so, and the others go on. */
-static void test_many_unfinished_lines(void **state)
+TEST_IN(set_up, tear_down, test_many_unfinished_lines)
 {
   struct world *w = *state;
   int fds[8];
@@ -476,7 +476,7 @@ static void test_many_unfinished_lines(void **state)
 }
 
 /* What clients go on to say while a member stops must not pile up in its memory. */
-static void test_who_talks_on_at_the_end_is_not_listened_to(void **state)
+TEST_IN(set_up, tear_down, test_who_talks_on_at_the_end_is_not_listened_to)
 {
   struct world *w = *state;
   int fd = net_connect(&w->at);
@@ -496,23 +496,4 @@ static void test_who_talks_on_at_the_end_is_not_listened_to(void **state)
   assert_in_range(sent, 1, 32u << 20); /* what the sockets take, and no more */
   buf_free(&junk);
   close(fd);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_who_ends_its_side_still_gets_replies, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_too_many_requests_wait, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_is_idle_is_left, set_up_impatient, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_line_in_pieces, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_does_not_read_is_not_read_from, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_reads_slowly_gets_everything, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_reply_without_room_is_an_error, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_http_is_left_with_tls_too, set_up_encrypted, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_handshake_has_a_deadline, set_up_encrypted, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_asks_for_much_is_not_read_from, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_many_unfinished_lines, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_talks_on_at_the_end_is_not_listened_to, set_up, tear_down),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

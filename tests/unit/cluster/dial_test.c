@@ -24,9 +24,8 @@ static int connect_within(int *other)
   return fd;
 }
 
-static void test_an_end_is_seen_behind_unread_bytes(void **state)
+TEST(test_an_end_is_seen_behind_unread_bytes)
 {
-  (void)state;
   int other;
   int fd = connect_within(&other);
   write_all(other, "x", 1);
@@ -62,9 +61,8 @@ static int lose_the_machine(void)
   return now_ms() - began < DIAL_SILENCE_MS + 2000 ? 0 : 1; /* the system looks once a second */
 }
 
-static void test_a_machine_that_is_gone_is_noticed(void **state)
+TEST(test_a_machine_that_is_gone_is_noticed)
 {
-  (void)state;
   int status;
   pid_t child = fork(); /* it alone changes its network */
   if (child == 0) {
@@ -79,9 +77,8 @@ static void test_a_machine_that_is_gone_is_noticed(void **state)
   assert_int_equal(WEXITSTATUS(status), 0);
 }
 
-static void test_machines_are_numbers(void **state)
+TEST(test_machines_are_numbers)
 {
-  (void)state;
   static const char *const wanted[] = {"10.1.2.3", "2001:db8::1"};
   static const char *const given[] = {"::ffff:10.1.2.3", "2001:db8::1"};
   char text[INET6_ADDRSTRLEN];
@@ -94,14 +91,4 @@ static void test_machines_are_numbers(void **state)
   struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
   dial_name_machine((const struct sockaddr *)&at, text);
   assert_string_equal(text, "127.0.0.1");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_an_end_is_seen_behind_unread_bytes),
-      cmocka_unit_test(test_machines_are_numbers),
-      cmocka_unit_test(test_a_machine_that_is_gone_is_noticed),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Lines on a connection between members: what is written is read again, and nothing that is damaged gets through. */
-#include "cmocka_all.h"
+#include "test.h"
 
 #include "cluster/frame.h"
 
@@ -13,9 +13,8 @@ static enum frame_result next(struct slice *bytes, struct slice *line)
   return result;
 }
 
-static void test_lines_come_out_as_they_went_in(void **state)
+TEST(test_lines_come_out_as_they_went_in)
 {
-  (void)state;
   struct buf b = {0};
   struct slice line;
   frame_write(&b, SLICE("{\"a\":1}\n"));
@@ -31,9 +30,8 @@ static void test_lines_come_out_as_they_went_in(void **state)
   buf_free(&b);
 }
 
-static void test_a_part_of_a_frame_is_nothing_yet(void **state)
+TEST(test_a_part_of_a_frame_is_nothing_yet)
 {
-  (void)state;
   struct buf b = {0};
   struct slice line;
   frame_write(&b, SLICE("{\"a\":1}\n"));
@@ -46,9 +44,8 @@ static void test_a_part_of_a_frame_is_nothing_yet(void **state)
 }
 
 /* A flipped bit either makes the length wrong, so that more bytes are awaited or the frame is too long, or the checksum. */
-static void test_no_flipped_bit_gets_through(void **state)
+TEST(test_no_flipped_bit_gets_through)
 {
-  (void)state;
   struct buf b = {0};
   struct slice line;
   frame_write(&b, SLICE("{\"type\":\"raft_vote\"}\n"));
@@ -61,9 +58,8 @@ static void test_no_flipped_bit_gets_through(void **state)
   buf_free(&b);
 }
 
-static void test_too_long_and_empty_frames_are_bad(void **state)
+TEST(test_too_long_and_empty_frames_are_bad)
 {
-  (void)state;
   char text[LINE_MAX_BYTES + 1];
   struct buf b = {0};
   struct slice line;
@@ -76,15 +72,4 @@ static void test_too_long_and_empty_frames_are_bad(void **state)
   bytes = buf_slice(&b);
   assert_int_equal(next(&bytes, &line), FRAME_BAD);
   buf_free(&b);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_lines_come_out_as_they_went_in),
-      cmocka_unit_test(test_a_part_of_a_frame_is_nothing_yet),
-      cmocka_unit_test(test_no_flipped_bit_gets_through),
-      cmocka_unit_test(test_too_long_and_empty_frames_are_bad),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 #include "base/error.h"
 #include "cluster/identity.h"
@@ -70,9 +70,8 @@ static void suffix_is(const char *text, const char *wanted)
   assert_string_equal(text + strlen(text) - strlen(wanted), wanted);
 }
 
-static void test_each_start_is_an_incarnation(void **state)
+TEST_IN(make_tmp, drop_tmp, test_each_start_is_an_incarnation)
 {
-  (void)state;
   struct identity id;
   for (uint64_t i = 1; i <= 3; i++) {
     open_as(&id, "n1", i == 2 ? "" : "blue");
@@ -84,9 +83,8 @@ static void test_each_start_is_an_incarnation(void **state)
   }
 }
 
-static void test_only_so_many_starts_are_remembered(void **state)
+TEST_IN(make_tmp, drop_tmp, test_only_so_many_starts_are_remembered)
 {
-  (void)state;
   struct identity id;
   struct buf text = {0};
   open_as(&id, "n1", "blue");
@@ -107,9 +105,8 @@ static void test_only_so_many_starts_are_remembered(void **state)
   identity_close(&id);
 }
 
-static void test_a_folder_has_one_owner(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_folder_has_one_owner)
 {
-  (void)state;
   struct identity id;
   open_as(&id, "n1", "blue");
   refuse_as("n1", "blue", "in use by another process");
@@ -121,9 +118,8 @@ static void test_a_folder_has_one_owner(void **state)
 }
 
 /* They are large: a member with a full disk starts again by the space that they give back. */
-static void test_what_an_earlier_start_had_in_hand_goes_first(void **state)
+TEST_IN(make_tmp, drop_tmp, test_what_an_earlier_start_had_in_hand_goes_first)
 {
-  (void)state;
   static const char *const names[] = {"spare", "recycled", "unready"};
   struct identity id;
   open_as(&id, "n1", "blue");
@@ -144,9 +140,8 @@ static void test_what_an_earlier_start_had_in_hand_goes_first(void **state)
   close(dir);
 }
 
-static void test_a_damaged_file_is_refused(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_damaged_file_is_refused)
 {
-  (void)state;
   struct identity id;
   char path[96];
   open_as(&id, "n1", "blue");
@@ -156,9 +151,8 @@ static void test_a_damaged_file_is_refused(void **state)
   refuse_as("n1", "blue", "is damaged");
 }
 
-static void test_old_copies_of_folders_are_refused(void **state)
+TEST_IN(make_tmp, drop_tmp, test_old_copies_of_folders_are_refused)
 {
-  (void)state;
   struct identity id;
   struct hello other = {.cluster = "blue", .from = "n2", .incarnation = 5, .start = 7};
   open_as(&id, "n1", "blue");
@@ -196,9 +190,8 @@ static struct hello n2_life(uint64_t life, uint64_t start)
   return h;
 }
 
-static void test_an_objection_writes_nothing(void **state)
+TEST_IN(make_tmp, drop_tmp, test_an_objection_writes_nothing)
 {
-  (void)state;
   struct identity id;
   struct hello first = n2_life(3, 3);
   struct hello next = n2_life(4, 4);
@@ -210,9 +203,8 @@ static void test_an_objection_writes_nothing(void **state)
 }
 
 /* A copy was taken for n2, and n2 is refused. A person says which is which, and that outlasts a restart. */
-static void test_a_member_is_accepted_again(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_member_is_accepted_again)
 {
-  (void)state;
   struct identity id;
   struct hello copy = n2_life(4, 44);
   struct hello real = n2_life(4, 4);
@@ -237,9 +229,8 @@ static void test_a_member_is_accepted_again(void **state)
 }
 
 /* The other gets the reason in a hello, whose texts have a limit. */
-static void test_the_longest_id_leaves_room_for_the_command(void **state)
+TEST_IN(make_tmp, drop_tmp, test_the_longest_id_leaves_room_for_the_command)
 {
-  (void)state;
   struct identity id;
   struct hello copy = n2_life(4, 44);
   struct hello real = n2_life(5, 5);
@@ -251,9 +242,8 @@ static void test_the_longest_id_leaves_room_for_the_command(void **state)
   identity_close(&id);
 }
 
-static void test_what_cannot_be_written_down_is_refused_each_time(void **state)
+TEST_IN(make_tmp, drop_tmp, test_what_cannot_be_written_down_is_refused_each_time)
 {
-  (void)state;
   struct identity id;
   struct hello known = {.cluster = "blue", .from = "n2", .incarnation = 5, .start = 7};
   struct hello fresh = {.cluster = "blue", .from = "n3", .incarnation = 1, .start = 8};
@@ -276,9 +266,8 @@ static void test_what_cannot_be_written_down_is_refused_each_time(void **state)
 
 /* ---- the hello ---- */
 
-static void test_a_hello_says_what_was_meant(void **state)
+TEST(test_a_hello_says_what_was_meant)
 {
-  (void)state;
   struct hello in = {.cluster = "b\"lue",
                      .from = "n1",
                      .to = "n2",
@@ -299,9 +288,8 @@ static void test_a_hello_says_what_was_meant(void **state)
   buf_free(&b);
 }
 
-static void test_what_is_no_hello_is_refused(void **state)
+TEST(test_what_is_no_hello_is_refused)
 {
-  (void)state;
   static const char *const cases[] = {
       "",
       "{}",
@@ -324,23 +312,4 @@ static void test_what_is_no_hello_is_refused(void **state)
       fail_msg("taken: %s", cases[i]);
     }
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_each_start_is_an_incarnation, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_only_so_many_starts_are_remembered, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_a_folder_has_one_owner, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_what_an_earlier_start_had_in_hand_goes_first, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_a_damaged_file_is_refused, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_old_copies_of_folders_are_refused, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_an_objection_writes_nothing, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_a_member_is_accepted_again, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_the_longest_id_leaves_room_for_the_command, make_tmp, drop_tmp),
-      cmocka_unit_test_setup_teardown(test_what_cannot_be_written_down_is_refused_each_time, make_tmp, drop_tmp),
-      cmocka_unit_test(test_a_hello_says_what_was_meant),
-      cmocka_unit_test(test_what_is_no_hello_is_refused),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

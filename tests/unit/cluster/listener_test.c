@@ -47,9 +47,8 @@ static void await(struct world *w, int taken)
   }
 }
 
-static void test_without_descriptors_it_rests(void **state)
+TEST(test_without_descriptors_it_rests)
 {
-  (void)state;
   struct world w;
   struct rlimit limit;
   start(&w, 0);
@@ -69,9 +68,8 @@ static void test_without_descriptors_it_rests(void **state)
   end(&w);
 }
 
-static void test_the_last_descriptors_are_reserved(void **state)
+TEST(test_the_last_descriptors_are_reserved)
 {
-  (void)state;
   struct world w;
   struct rlimit limit;
   start(&w, 8);
@@ -88,13 +86,4 @@ static void test_the_last_descriptors_are_reserved(void **state)
   close(client);
   close(other);
   end(&w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_without_descriptors_it_rests),
-      cmocka_unit_test(test_the_last_descriptors_are_reserved),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

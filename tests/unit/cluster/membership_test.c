@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 #include "cluster/membership.h"
 #include "host/atomic_file.h"
@@ -18,9 +18,8 @@ static void assert_text(void (*write)(const struct membership *r, struct buf *ou
   buf_free(&text);
 }
 
-static void test_members_in_words(void **state)
+TEST(test_members_in_words)
 {
-  (void)state;
   struct membership r = {0};
   assert_text(membership_write_members, &r, "{}");
   assert_text(membership_write_founders, &r, "[]");
@@ -33,9 +32,8 @@ static void test_members_in_words(void **state)
   membership_free(&r);
 }
 
-static void test_what_is_wrong_changes_nothing(void **state)
+TEST(test_what_is_wrong_changes_nothing)
 {
-  (void)state;
   static const char *const members[] = {
       "", "[]", "{}", "7", "{\"n1\":7}", "{\"n1\":\"a\"}", "{\"n 1\":\"a:1\"}", "{\"\":\"a:1\"}", "{\"n1\":\"a\\u0000:1\"}"};
   static const char *const founders[] = {"", "[]", "{}", "[7]", "[\"\"]", "[\"n 1\"]"};
@@ -68,9 +66,8 @@ static void assert_difference(const char *known, const char *given, bool all, co
   membership_free(&b);
 }
 
-static void test_what_differs(void **state)
+TEST(test_what_differs)
 {
-  (void)state;
   static const char known[] = "{\"n1\":\"a:1\",\"n2\":\"b:2\",\"n3\":\"c:3\"}";
   static const char given[] = "{\"n4\":\"d:4\",\"n3\":\"c:4\",\"n2\":\"[::1]:2\"}";
   assert_difference(known, known, true, "");
@@ -80,9 +77,8 @@ static void test_what_differs(void **state)
                     "n4=d:4 (not known), n3=c:4 (known at c:3), n2=[::1]:2 (known at b:2), n1=a:1 (known, and not in the list)");
 }
 
-static void test_versions(void **state)
+TEST(test_versions)
 {
-  (void)state;
   assert_true(membership_is_newer(5 * MEMBERSHIP_CHANGES_MAX + 3, 5 * MEMBERSHIP_CHANGES_MAX + 2));
   assert_false(membership_is_newer(5 * MEMBERSHIP_CHANGES_MAX + 3, 5 * MEMBERSHIP_CHANGES_MAX + 3));
   assert_false(membership_is_newer(5 * MEMBERSHIP_CHANGES_MAX + 2, 5 * MEMBERSHIP_CHANGES_MAX + 3));
@@ -90,9 +86,8 @@ static void test_versions(void **state)
       membership_is_newer(6 * MEMBERSHIP_CHANGES_MAX + 3, 5 * MEMBERSHIP_CHANGES_MAX + 2)); /* of another cluster, under the same names */
 }
 
-static void test_the_file(void **state)
+TEST(test_the_file)
 {
-  (void)state;
   char tmp[] = "/tmp/vortex-roster-test-XXXXXX";
   struct membership r = {0};
   struct membership again = {0};
@@ -118,14 +113,4 @@ static void test_the_file(void **state)
   assert_int_equal(unlinkat(dir, "members", 0), 0);
   close(dir);
   assert_int_equal(rmdir(tmp), 0);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_members_in_words), cmocka_unit_test(test_what_is_wrong_changes_nothing),
-      cmocka_unit_test(test_what_differs),     cmocka_unit_test(test_versions),
-      cmocka_unit_test(test_the_file),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -174,7 +174,7 @@ static void await_text(struct world *w, int fd, struct buf *got, const char *tex
   }
 }
 
-static void test_the_newest_connection_counts(void **state)
+TEST_IN(set_up, tear_down, test_the_newest_connection_counts)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -221,7 +221,7 @@ static char *be_refused(struct world *w, const struct hello *h, struct buf *got)
 }
 
 /* One that was away may know neither who leads now nor where: a member that it meets tells it, or is told. */
-static void test_members_are_passed_on(void **state)
+TEST_IN(set_up, tear_down, test_members_are_passed_on)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -236,7 +236,7 @@ static void test_members_are_passed_on(void **state)
 }
 
 /* Each is wrong in one way. Nothing of it counts, and the answer is the reason alone. */
-static void test_nothing_counts_unless_all_is_right(void **state)
+TEST_IN(set_up, tear_down, test_nothing_counts_unless_all_is_right)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -267,7 +267,7 @@ static void test_nothing_counts_unless_all_is_right(void **state)
 }
 
 /* It is to end, and would not hear of it otherwise. Whoever only says its name hears nothing. */
-static void test_who_was_a_member_hears_who_is(void **state)
+TEST_IN(set_up, tear_down, test_who_was_a_member_hears_who_is)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -285,7 +285,7 @@ static void test_who_was_a_member_hears_who_is(void **state)
 }
 
 /* n9 came while n1 was away, and n1 can reach nobody that it knows. A cluster may need them both. */
-static void test_who_is_cut_off_believes_a_new_member(void **state)
+TEST_IN(set_up, tear_down, test_who_is_cut_off_believes_a_new_member)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -333,7 +333,7 @@ static int answer_as_n2(struct world *w, uint64_t start)
 }
 
 /* … and as long as it hears from those that it knows, it believes them. They may be about to tell it of n9, whose hello waits for that. */
-static void test_a_new_member_waits_until_the_others_tell_of_it(void **state)
+TEST_IN(set_up, tear_down, test_a_new_member_waits_until_the_others_tell_of_it)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -368,7 +368,7 @@ static struct hello successor(void)
 }
 
 /* n1 was away, and is out: who refuses it says so. But a copy of n2 that n1 meets at some address knows nothing. */
-static void test_a_member_s_refusal_says_who_the_members_are(void **state)
+TEST_IN(set_up, tear_down, test_a_member_s_refusal_says_who_the_members_are)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -395,7 +395,7 @@ static void test_a_member_s_refusal_says_who_the_members_are(void **state)
   close(guest);
 }
 
-static void test_a_copy_is_refused_while_the_member_is_connected(void **state)
+TEST_IN(set_up, tear_down, test_a_copy_is_refused_while_the_member_is_connected)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -418,7 +418,7 @@ static void test_a_copy_is_refused_while_the_member_is_connected(void **state)
 }
 
 /* It has ended, and has left something to read before its end is seen. */
-static void test_a_member_that_has_started_again_is_no_copy(void **state)
+TEST_IN(set_up, tear_down, test_a_member_that_has_started_again_is_no_copy)
 {
   struct world *w = *state;
   struct hello before = news();
@@ -441,7 +441,7 @@ static void test_a_member_that_has_started_again_is_no_copy(void **state)
 }
 
 /* The network may bring the old end later than the new beginning. */
-static void test_a_copy_that_proves_to_be_the_successor_is_let_in(void **state)
+TEST_IN(set_up, tear_down, test_a_copy_that_proves_to_be_the_successor_is_let_in)
 {
   struct world *w = *state;
   struct hello before = news();
@@ -462,7 +462,7 @@ static void test_a_copy_that_proves_to_be_the_successor_is_let_in(void **state)
   close(new);
 }
 
-static void test_who_is_refused_learns_why(void **state)
+TEST_IN(set_up, tear_down, test_who_is_refused_learns_why)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -485,7 +485,7 @@ static void test_who_is_refused_learns_why(void **state)
 }
 
 /* Who holds all connections keeps no member out. */
-static void test_silent_strangers_make_room(void **state)
+TEST_IN(set_up, tear_down, test_silent_strangers_make_room)
 {
   struct world *w = *state;
   static int fds[PEERS_INBOUND_MAX + 10];
@@ -512,7 +512,7 @@ static void test_silent_strangers_make_room(void **state)
 }
 
 /* n1 rests longer and longer while it cannot reach n2; when that one comes to speak, n1 does not wait for the end of it. */
-static void test_who_is_back_is_dialled(void **state)
+TEST_IN(set_up, tear_down, test_who_is_back_is_dialled)
 {
   struct world *w = *state;
   bool dialled = false;
@@ -539,7 +539,7 @@ static void test_who_is_back_is_dialled(void **state)
 }
 
 /* n1 has dialled n2 to speak, not to listen. */
-static void test_a_member_does_not_speak_where_it_is_to_listen(void **state)
+TEST_IN(set_up, tear_down, test_a_member_does_not_speak_where_it_is_to_listen)
 {
   struct world *w = *state;
   struct buf got = {0};
@@ -564,25 +564,4 @@ static void test_a_member_does_not_speak_where_it_is_to_listen(void **state)
   buf_free(&out);
   buf_free(&got);
   close(fd);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_the_newest_connection_counts, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_members_are_passed_on, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_nothing_counts_unless_all_is_right, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_was_a_member_hears_who_is, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_is_cut_off_believes_a_new_member, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_new_member_waits_until_the_others_tell_of_it, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_member_s_refusal_says_who_the_members_are, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_copy_is_refused_while_the_member_is_connected, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_member_that_has_started_again_is_no_copy, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_copy_that_proves_to_be_the_successor_is_let_in, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_is_refused_learns_why, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_silent_strangers_make_room, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_who_is_back_is_dialled, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_member_does_not_speak_where_it_is_to_listen, set_up, tear_down),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

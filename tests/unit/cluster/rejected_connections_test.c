@@ -41,9 +41,8 @@ static bool is_told(uint64_t now_ms, const char *from, const char *why, const ch
   return true;
 }
 
-static void test_each_reason_is_told_once_in_an_hour(void **state)
+TEST_IN(set_up, tear_down, test_each_reason_is_told_once_in_an_hour)
 {
-  (void)state;
   for (uint64_t s = 1; s < 100; s++) { /* two that try in turn */
     assert_int_equal(is_told(s * 2000, "n1", "a copy", "refused a connection of n1: a copy\n"), s == 1);
     assert_int_equal(is_told(s * 2000 + 1000, "n2", "a copy", "refused a connection of n2: a copy\n"), s == 1);
@@ -52,19 +51,9 @@ static void test_each_reason_is_told_once_in_an_hour(void **state)
   assert_true(is_told(HOUR_MS + 2000, "n1", "a copy", "of n1"));
 }
 
-static void test_one_a_second_is_told(void **state)
+TEST_IN(set_up, tear_down, test_one_a_second_is_told)
 {
-  (void)state;
   assert_true(is_told(5000, "", "one", "refused a connection: one\n"));
   assert_false(is_told(5999, "", "two", ""));
   assert_true(is_told(6000, "", "two", "two\n"));
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_each_reason_is_told_once_in_an_hour, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_one_a_second_is_told, set_up, tear_down),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

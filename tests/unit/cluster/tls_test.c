@@ -135,9 +135,8 @@ static void close_both(struct stream_hub *hub, struct end *a, struct end *b)
   assert_int_equal(uv_loop_close(hub->loop), 0);
 }
 
-static void test_everything_arrives(void **state)
+TEST(test_everything_arrives)
 {
-  (void)state;
   uv_loop_t loop;
   struct stream_hub hub = {.loop = &loop};
   struct end a = {0};
@@ -198,9 +197,8 @@ static bool is_taken(const char *name, const char *options, const char *id)
   return taken;
 }
 
-static void test_names_are_compared_byte_for_byte(void **state)
+TEST(test_names_are_compared_byte_for_byte)
 {
-  (void)state;
   assert_true(is_taken("second", "-subj /CN=n1/CN=n2", "n2"));
   assert_true(is_taken("alternative", "-subj /CN=other -addext subjectAltName=IP:127.0.0.1,DNS:n1", "n1"));
   assert_false(is_taken("case", "-subj /CN=N1 -addext subjectAltName=DNS:N1", "n1"));
@@ -211,9 +209,8 @@ static void test_names_are_compared_byte_for_byte(void **state)
   assert_false(is_taken("zero", "-subj /CN=other -addext subjectAltName=DER:30:06:82:04:6e:31:00:78", "n1")); /* "n1\0x" */
 }
 
-static void test_another_authority_is_refused(void **state)
+TEST(test_another_authority_is_refused)
 {
-  (void)state;
   uv_loop_t loop;
   struct stream_hub hub = {.loop = &loop};
   struct end a = {0};
@@ -242,10 +239,5 @@ static void test_another_authority_is_refused(void **state)
 int main(void)
 {
   signal(SIGPIPE, SIG_IGN); /* as the host does */
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_everything_arrives),
-      cmocka_unit_test(test_names_are_compared_byte_for_byte),
-      cmocka_unit_test(test_another_authority_is_refused),
-  };
-  return cmocka_run_group_tests(tests, set_up, tear_down);
+  return test_run(set_up, tear_down);
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 static const char source[] = "local vortex = require 'vortex'\n"
                              "local heard = ''\n"
@@ -110,7 +110,7 @@ static void expect_complaint(struct fixture *f, const char *text)
   assert_non_null(memmem(all.ptr, all.len, text, strlen(text)));
 }
 
-static void test_partitions_add_up_and_end(void **state)
+TEST_IN(setup, teardown, test_partitions_add_up_and_end)
 {
   struct fixture *f = *state;
   tell(f, 0, "a");
@@ -128,7 +128,7 @@ static void test_partitions_add_up_and_end(void **state)
   expect_no_complaint(f);
 }
 
-static void test_one_hears_whom_it_may(void **state)
+TEST_IN(setup, teardown, test_one_hears_whom_it_may)
 {
   struct fixture *f = *state;
   cluster_set_hears(f->cluster, 0, 1 << 2);
@@ -143,7 +143,7 @@ static void test_one_hears_whom_it_may(void **state)
   expect_heard(f, 2, "acd");
 }
 
-static void test_a_restart_forgets(void **state)
+TEST_IN(setup, teardown, test_a_restart_forgets)
 {
   struct fixture *f = *state;
   tell(f, 0, "a");
@@ -154,7 +154,7 @@ static void test_a_restart_forgets(void **state)
   expect_no_complaint(f);
 }
 
-static void test_what_nobody_asked_for_is_a_complaint(void **state)
+TEST_IN(setup, teardown, test_what_nobody_asked_for_is_a_complaint)
 {
   struct fixture *f = *state;
   tell(f, 0, "a");
@@ -164,7 +164,7 @@ static void test_what_nobody_asked_for_is_a_complaint(void **state)
   expect_complaint(f, "\"type\":\"hello\"");
 }
 
-static void test_what_would_be_refused_is_a_complaint(void **state)
+TEST_IN(setup, teardown, test_what_would_be_refused_is_a_complaint)
 {
   struct fixture *f = *state;
   assert_non_null(strstr(ask(f, 2, "\"type\":\"shout\""), "shout_ok"));
@@ -182,7 +182,7 @@ static void expect_name(struct fixture *f, const char *name)
   assert_non_null(strstr(ask(f, 0, "\"type\":\"who\""), member));
 }
 
-static void test_silence_ends_in_a_timeout_and_a_new_name(void **state)
+TEST_IN(setup, teardown, test_silence_ends_in_a_timeout_and_a_new_name)
 {
   struct fixture *f = *state;
   expect_name(f, "c4"); /* three have sent init */
@@ -199,7 +199,7 @@ static void test_silence_ends_in_a_timeout_and_a_new_name(void **state)
   expect_no_complaint(f);
 }
 
-static void test_entries_of_logs_are_counted(void **state)
+TEST_IN(setup, teardown, test_entries_of_logs_are_counted)
 {
   struct fixture *f = *state;
   uint64_t warnings = f->cluster->warnings;
@@ -208,18 +208,4 @@ static void test_entries_of_logs_are_counted(void **state)
   ask(f, 1, "\"type\":\"scold\"");
   assert_int_equal(f->cluster->warnings - warnings, 2);
   assert_int_equal(f->cluster->errors, 2);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_partitions_add_up_and_end, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_one_hears_whom_it_may, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_restart_forgets, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_what_nobody_asked_for_is_a_complaint, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_what_would_be_refused_is_a_complaint, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_silence_ends_in_a_timeout_and_a_new_name, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_entries_of_logs_are_counted, setup, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

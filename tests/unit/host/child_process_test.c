@@ -5,7 +5,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 #include "base/buf.h"
 #include "base/error.h"
@@ -123,7 +123,7 @@ static int run_out_of_time(void *arg, struct buf *out)
   return 0;
 }
 
-static void test_what_is_made_arrives(void **state)
+TEST_IN(set_up, tear_down, test_what_is_made_arrives)
 {
   struct world *w = *state;
   for (int i = 0; i < 2; i++) {
@@ -135,7 +135,7 @@ static void test_what_is_made_arrives(void **state)
   }
 }
 
-static void test_it_holds_nothing_of_ours(void **state)
+TEST_IN(set_up, tear_down, test_it_holds_nothing_of_ours)
 {
   struct world *w = *state;
   run(w, count_open);
@@ -143,7 +143,7 @@ static void test_it_holds_nothing_of_ours(void **state)
   assert_int_equal(w->len, 0);
 }
 
-static void test_errors_and_ends(void **state)
+TEST_IN(set_up, tear_down, test_errors_and_ends)
 {
   struct world *w = *state;
   run(w, refuse);
@@ -158,7 +158,7 @@ static void test_errors_and_ends(void **state)
 }
 
 /* Afterwards the first write to memory is no fault: nobody has to wait for it. */
-static void test_memory_is_writable_again(void **state)
+TEST_IN(set_up, tear_down, test_memory_is_writable_again)
 {
   struct world *w = *state;
   char *pieces[PIECES];
@@ -185,23 +185,22 @@ static void test_memory_is_writable_again(void **state)
   assert_in_range(after.ru_minflt - before.ru_minflt, 0, PIECES / 4);
 }
 
-static void test_little_is_not_worth_it(void **state)
+TEST_IN(set_up, tear_down, test_little_is_not_worth_it)
 {
   struct world *w = *state;
   assert_false(child_process_run(w->child, CHILD_PROCESS_MIN_BYTES - 1, make_much, on_made, w));
 }
 
 /* The end does not wait for one that is at work. */
-static void test_the_end_comes_first(void **state)
+TEST_IN(set_up, tear_down, test_the_end_comes_first)
 {
   struct world *w = *state;
   assert_true(child_process_run(w->child, BYTES, hang, on_made, w));
 }
 
 /* Then there is nothing, in the loop neither, and the node makes its snapshots itself. */
-static void test_without_a_thread(void **state)
+TEST(test_without_a_thread)
 {
-  (void)state;
   struct rlimit usual;
   uv_loop_t loop;
   assert_int_equal(uv_loop_init(&loop), 0);
@@ -214,18 +213,4 @@ static void test_without_a_thread(void **state)
   setrlimit(RLIMIT_STACK, &usual);
   assert_null(child);
   assert_int_equal(uv_loop_close(&loop), 0);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_what_is_made_arrives, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_it_holds_nothing_of_ours, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_errors_and_ends, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_memory_is_writable_again, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_little_is_not_worth_it, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_the_end_comes_first, set_up, tear_down),
-      cmocka_unit_test(test_without_a_thread),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 #include "base/error.h"
 #include "host/durable_disk.h"
@@ -102,7 +102,7 @@ static void await(struct world *w, int count)
   }
 }
 
-static void test_what_is_written_is_there_after_a_restart(void **state)
+TEST_IN(set_up, tear_down, test_what_is_written_is_there_after_a_restart)
 {
   struct world *w = *state;
   char bytes[5];
@@ -158,7 +158,7 @@ static bool cache_file(const struct world *w)
 }
 
 /* After a failed write the cache holds what the device has not. No device fails here: it is enough that the cache is not asked. */
-static void test_a_start_reads_from_the_device(void **state)
+TEST_IN(set_up, tear_down, test_a_start_reads_from_the_device)
 {
   struct world *w = *state;
   char byte;
@@ -169,7 +169,7 @@ static void test_a_start_reads_from_the_device(void **state)
   assert_false(is_cached(w, "00000001.vortex"));
 }
 
-static void test_what_is_compared_is_read_from_the_device(void **state)
+TEST_IN(set_up, tear_down, test_what_is_compared_is_read_from_the_device)
 {
   struct world *w = *state;
   if (!cache_file(w)) {
@@ -181,7 +181,7 @@ static void test_what_is_compared_is_read_from_the_device(void **state)
   assert_false(is_cached(w, "00000001.vortex"));
 }
 
-static void test_the_next_segment_is_in_hand(void **state)
+TEST_IN(set_up, tear_down, test_the_next_segment_is_in_hand)
 {
   struct world *w = *state;
   struct stat spare;
@@ -207,7 +207,7 @@ static bool exists(const struct world *w, const char *name)
   return fstatat(w->dir, name, &st, 0) == 0;
 }
 
-static void test_what_is_in_hand_makes_way_for_a_snapshot(void **state)
+TEST_IN(set_up, tear_down, test_what_is_in_hand_makes_way_for_a_snapshot)
 {
   struct world *w = *state;
   w->disk->allocate(w->disk->self, 1, SEGMENT, on_done, w);
@@ -224,7 +224,7 @@ static void test_what_is_in_hand_makes_way_for_a_snapshot(void **state)
   assert_int_equal(w->results[2], 0);
 }
 
-static void test_failures_are_told(void **state)
+TEST_IN(set_up, tear_down, test_failures_are_told)
 {
   struct world *w = *state;
   w->disk->allocate(w->disk->self, 1, UINT64_C(1) << 62, on_done, w);
@@ -233,7 +233,7 @@ static void test_failures_are_told(void **state)
   assert_false(exists(w, "00000001.vortex"));
 }
 
-static void test_what_is_on_the_device_is_compared(void **state)
+TEST_IN(set_up, tear_down, test_what_is_on_the_device_is_compared)
 {
   struct world *w = *state;
   w->disk->allocate(w->disk->self, 1, SEGMENT, on_done, w);
@@ -247,7 +247,7 @@ static void test_what_is_on_the_device_is_compared(void **state)
   assert_int_equal(w->results[4], ERROR_IO);
 }
 
-static void test_removal(void **state)
+TEST_IN(set_up, tear_down, test_removal)
 {
   struct world *w = *state;
   w->disk->allocate(w->disk->self, 1, 4096, on_done, w);
@@ -268,7 +268,7 @@ static void make_obstacle(const struct world *w, const char *name)
   assert_int_equal(mkdirat(w->dir, inner, 0777), 0);
 }
 
-static void test_what_cannot_be_recycled_goes(void **state)
+TEST_IN(set_up, tear_down, test_what_cannot_be_recycled_goes)
 {
   struct world *w = *state;
   make_obstacle(w, "recycled");
@@ -281,7 +281,7 @@ static void test_what_cannot_be_recycled_goes(void **state)
 }
 
 /* The log would be found damaged if a file went while an older one stays. */
-static void test_nothing_is_done_after_a_failed_removal(void **state)
+TEST_IN(set_up, tear_down, test_nothing_is_done_after_a_failed_removal)
 {
   struct world *w = *state;
   make_obstacle(w, "recycled");
@@ -300,7 +300,7 @@ static void test_nothing_is_done_after_a_failed_removal(void **state)
 }
 
 /* A removed segment whose name may come back with the next power cut: the folder cannot be synced by such a descriptor. */
-static void test_what_may_come_back_is_not_overwritten(void **state)
+TEST_IN(set_up, tear_down, test_what_may_come_back_is_not_overwritten)
 {
   struct world *w = *state;
   char bytes[5];
@@ -322,7 +322,7 @@ static void test_what_may_come_back_is_not_overwritten(void **state)
 
 /* What is left on a disk is not used up by a segment that does not fit: it is refused before the system is asked for anything, which would
  * call it too large here. */
-static void test_a_segment_that_does_not_fit_takes_no_space(void **state)
+TEST_IN(set_up, tear_down, test_a_segment_that_does_not_fit_takes_no_space)
 {
   struct world *w = *state;
   struct statvfs disk;
@@ -349,23 +349,4 @@ static void test_a_segment_that_does_not_fit_takes_no_space(void **state)
   fclose(log);
   assert_int_equal(w->results[0], ERROR_DISK_FULL);
   assert_non_null(strstr(strstr(said, "no next segment"), strerror(ENOSPC)));
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_what_is_written_is_there_after_a_restart, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_start_reads_from_the_device, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_what_is_compared_is_read_from_the_device, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_the_next_segment_is_in_hand, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_what_is_in_hand_makes_way_for_a_snapshot, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_failures_are_told, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_what_is_on_the_device_is_compared, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_removal, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_what_cannot_be_recycled_goes, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_nothing_is_done_after_a_failed_removal, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_what_may_come_back_is_not_overwritten, set_up, tear_down),
-      cmocka_unit_test_setup_teardown(test_a_segment_that_does_not_fit_takes_no_space, set_up, tear_down),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,8 @@
 
 #include "host/child.h"
 
-static void test_echo_until_the_input_ends(void **state)
+TEST(test_echo_until_the_input_ends)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "echo", ",\"echo\":\"hello\"");
   assert_answer(c.out, "\"echo\":\"hello\"");
@@ -22,9 +21,8 @@ static void test_echo_until_the_input_ends(void **state)
   close_child(&c);
 }
 
-static void test_long_line_is_skipped(void **state)
+TEST(test_long_line_is_skipped)
 {
-  (void)state;
   struct child c = start_child();
   char *junk = malloc(3 << 20);
   memset(junk, 'x', 3 << 20);
@@ -36,9 +34,8 @@ static void test_long_line_is_skipped(void **state)
   end_child(&c);
 }
 
-static void test_timer(void **state)
+TEST(test_timer)
 {
-  (void)state;
   struct child c = start_child();
   uint64_t begin = uv_hrtime();
   command(&c, "later", "");
@@ -47,9 +44,8 @@ static void test_timer(void **state)
   end_child(&c);
 }
 
-static void test_files(void **state)
+TEST(test_files)
 {
-  (void)state;
   int in = make_file("{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}\n"
                      "{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"echo\",\"msg_id\":2,\"echo\":1}}");
   int out = make_file("");
@@ -63,18 +59,16 @@ static void test_files(void **state)
 
 /* ---- descriptors ---- */
 
-static void test_standard_descriptors_are_out_of_reach(void **state)
+TEST(test_standard_descriptors_are_out_of_reach)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "print", "");
   assert_answer(c.out, "\"print\":true"); /* reading descriptor 0 gave the end of /dev/null, and "stray" did not come first */
   end_child(&c);
 }
 
-static void test_stray_output_is_in_the_log(void **state)
+TEST(test_stray_output_is_in_the_log)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "print", "");
   assert_answer(c.out, "print_ok");
@@ -92,18 +86,16 @@ static void assert_refused(int in, int out, const char *message)
   close(err[0]);
 }
 
-static void test_closed_descriptors_are_refused(void **state)
+TEST(test_closed_descriptors_are_refused)
 {
-  (void)state;
   assert_refused(-1, open("/dev/null", O_WRONLY), "stdin is closed");
   assert_refused(open("/dev/null", O_RDONLY), -1, "stdout is closed");
   assert_refused(open("/dev/null", O_WRONLY), open("/dev/null", O_WRONLY), "stdin is not open for reading");
   assert_refused(open("/dev/null", O_RDONLY), open("/dev/null", O_RDONLY), "stdout is not open for writing");
 }
 
-static void test_closed_stderr_does_no_harm(void **state)
+TEST(test_closed_stderr_does_no_harm)
 {
-  (void)state;
   int in[2], out[2];
   make_pipe(in);
   make_pipe(out);
@@ -119,9 +111,8 @@ static void test_closed_stderr_does_no_harm(void **state)
 
 /* ---- readers ---- */
 
-static void test_reader_that_leaves_ends_the_node_in_order(void **state)
+TEST(test_reader_that_leaves_ends_the_node_in_order)
 {
-  (void)state;
   struct child c = start_child();
   close(c.out);
   c.out = -1;
@@ -135,9 +126,8 @@ static void test_reader_that_leaves_ends_the_node_in_order(void **state)
 }
 
 /* A reader that stops reading stops the input too, after a bounded amount; when it reads again, nothing is missing. */
-static void test_back_pressure(void **state)
+TEST(test_back_pressure)
 {
-  (void)state;
   enum {
     LINE = 1000,
     MOST = 8 << 20
@@ -184,9 +174,8 @@ static void test_back_pressure(void **state)
 }
 
 /* What the node originates is dropped beyond a limit, and this is said; the answer to the request gets through. */
-static void test_too_much_is_dropped(void **state)
+TEST(test_too_much_is_dropped)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "flood", ",\"count\":80");
   await_line(c.err, "dropped 1 of our own lines");
@@ -197,9 +186,8 @@ static void test_too_much_is_dropped(void **state)
   end_child(&c);
 }
 
-static void test_reader_that_is_stuck_does_not_keep_the_process(void **state)
+TEST(test_reader_that_is_stuck_does_not_keep_the_process)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "flood", ",\"count\":1");
   close(c.in);
@@ -211,9 +199,8 @@ static void test_reader_that_is_stuck_does_not_keep_the_process(void **state)
   close_child(&c);
 }
 
-static void test_exit_from_within_flushes(void **state)
+TEST(test_exit_from_within_flushes)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "flood", ",\"count\":2");
   command(&c, "exit", "");
@@ -229,20 +216,5 @@ static void test_exit_from_within_flushes(void **state)
 int main(void)
 {
   signal(SIGPIPE, SIG_IGN);
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_echo_until_the_input_ends),
-      cmocka_unit_test(test_long_line_is_skipped),
-      cmocka_unit_test(test_timer),
-      cmocka_unit_test(test_files),
-      cmocka_unit_test(test_standard_descriptors_are_out_of_reach),
-      cmocka_unit_test(test_stray_output_is_in_the_log),
-      cmocka_unit_test(test_closed_descriptors_are_refused),
-      cmocka_unit_test(test_closed_stderr_does_no_harm),
-      cmocka_unit_test(test_reader_that_leaves_ends_the_node_in_order),
-      cmocka_unit_test(test_back_pressure),
-      cmocka_unit_test(test_too_much_is_dropped),
-      cmocka_unit_test(test_reader_that_is_stuck_does_not_keep_the_process),
-      cmocka_unit_test(test_exit_from_within_flushes),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  return test_run(NULL, NULL);
 }

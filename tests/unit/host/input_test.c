@@ -115,9 +115,8 @@ static void assert_seen(struct fixture *f, const char *expected)
   assert_memory_equal(f->seen.data, expected, f->seen.len);
 }
 
-static void test_pipe(void **state)
+TEST(test_pipe)
 {
-  (void)state;
   struct fixture f;
   int ends[2];
   make_pipe(ends);
@@ -137,9 +136,8 @@ static void test_pipe(void **state)
 }
 
 /* Whoever shares the pipe keeps a blocking descriptor. */
-static void test_flags_of_a_shared_description_are_kept(void **state)
+TEST(test_flags_of_a_shared_description_are_kept)
 {
-  (void)state;
   struct fixture f;
   int ends[2];
   make_pipe(ends);
@@ -165,9 +163,8 @@ static void test_flags_of_a_shared_description_are_kept(void **state)
   tear_down(&f);
 }
 
-static void test_file_and_null(void **state)
+TEST(test_file_and_null)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, make_file("one\ntwo\nthree"), 100);
   assert_int_equal(f.in.kind, INPUT_PLAIN);
@@ -181,9 +178,8 @@ static void test_file_and_null(void **state)
   tear_down(&f);
 }
 
-static void test_error_is_reported(void **state)
+TEST(test_error_is_reported)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, open("/tmp", O_RDONLY | O_DIRECTORY), 100);
   run_to_end(&f);
@@ -191,9 +187,8 @@ static void test_error_is_reported(void **state)
   tear_down(&f);
 }
 
-static void test_long_line_in_a_stream(void **state)
+TEST(test_long_line_in_a_stream)
 {
-  (void)state;
   struct fixture f;
   struct buf text = {0};
   buf_append_str(&text, "a\n");
@@ -234,9 +229,8 @@ static void pause_and_resume(int fd, int writer)
   tear_down(&f);
 }
 
-static void test_pause_and_resume(void **state)
+TEST(test_pause_and_resume)
 {
-  (void)state;
   int ends[2];
   make_pipe(ends);
   pause_and_resume(ends[0], ends[1]);
@@ -244,9 +238,8 @@ static void test_pause_and_resume(void **state)
   pause_and_resume(ends[0], ends[1]);
 }
 
-static void test_pause_within_a_file(void **state)
+TEST(test_pause_within_a_file)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, make_file("1\n2\n3\n4"), 100);
   f.pause_after = 4; /* the last one, which has no newline */
@@ -258,9 +251,8 @@ static void test_pause_within_a_file(void **state)
   tear_down(&f);
 }
 
-static void test_drain_ages_what_waits_and_no_more(void **state)
+TEST(test_drain_ages_what_waits_and_no_more)
 {
-  (void)state;
   struct fixture f;
   int ends[2];
   make_pipe(ends);
@@ -281,9 +273,8 @@ static void test_drain_ages_what_waits_and_no_more(void **state)
 }
 
 /* What a drain cannot hand out, because the reader of the answers is slow, keeps its age. */
-static void test_paused_drain_goes_on_later(void **state)
+TEST(test_paused_drain_goes_on_later)
 {
-  (void)state;
   struct fixture f;
   int ends[2];
   make_pipe(ends);
@@ -298,20 +289,4 @@ static void test_paused_drain_goes_on_later(void **state)
   close(ends[1]);
   run_to_end(&f);
   tear_down(&f);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_pipe),
-      cmocka_unit_test(test_flags_of_a_shared_description_are_kept),
-      cmocka_unit_test(test_file_and_null),
-      cmocka_unit_test(test_error_is_reported),
-      cmocka_unit_test(test_long_line_in_a_stream),
-      cmocka_unit_test(test_pause_and_resume),
-      cmocka_unit_test(test_pause_within_a_file),
-      cmocka_unit_test(test_drain_ages_what_waits_and_no_more),
-      cmocka_unit_test(test_paused_drain_goes_on_later),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

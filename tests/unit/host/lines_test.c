@@ -36,31 +36,27 @@ static void assert_cut(const char *text, size_t max, const char *expected)
   }
 }
 
-static void test_any_chunking_gives_the_same_lines(void **state)
+TEST(test_any_chunking_gives_the_same_lines)
 {
-  (void)state;
   assert_cut("one\ntwo\n\nfour\r\nfive\n", 100, "<one><two><><four\r><five>");
 }
 
-static void test_unterminated_last_line_is_a_line(void **state)
+TEST(test_unterminated_last_line_is_a_line)
 {
-  (void)state;
   assert_cut("one\ntwo", 100, "<one><two>");
   assert_cut("x", 100, "<x>");
   assert_cut("\n", 100, "<>");
 }
 
-static void test_limit_is_exact(void **state)
+TEST(test_limit_is_exact)
 {
-  (void)state;
   assert_cut("12345\n123456\n1234\n", 5, "<12345>!123456!<1234>");
   assert_cut("12345", 5, "<12345>");
   assert_cut("123456", 5, "!123456!");
 }
 
-static void test_long_line_is_reported_once_by_its_head(void **state)
+TEST(test_long_line_is_reported_once_by_its_head)
 {
-  (void)state;
   enum {
     LONG = 100000,
     MAX = 5000,
@@ -84,9 +80,8 @@ static void test_long_line_is_reported_once_by_its_head(void **state)
   lines_free(&l);
 }
 
-static void test_whole_lines_are_not_copied(void **state)
+TEST(test_whole_lines_are_not_copied)
 {
-  (void)state;
   struct lines l;
   lines_init(&l, 100);
   char *at = lines_space(&l, 64);
@@ -101,9 +96,8 @@ static void test_whole_lines_are_not_copied(void **state)
   lines_free(&l);
 }
 
-static void test_memory_is_given_back_after_a_long_line(void **state)
+TEST(test_memory_is_given_back_after_a_long_line)
 {
-  (void)state;
   enum {
     CHUNK = 1024,
     CHUNKS = 1000
@@ -129,9 +123,8 @@ static void test_memory_is_given_back_after_a_long_line(void **state)
   lines_free(&l);
 }
 
-static void test_nothing_comes_of_nothing(void **state)
+TEST(test_nothing_comes_of_nothing)
 {
-  (void)state;
   struct lines l;
   struct slice line;
   lines_init(&l, 10);
@@ -140,18 +133,4 @@ static void test_nothing_comes_of_nothing(void **state)
   assert_int_equal(lines_next(&l, &line), LINES_NONE);
   assert_int_equal(lines_last(&l, &line), LINES_NONE);
   lines_free(&l);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_any_chunking_gives_the_same_lines),
-      cmocka_unit_test(test_unterminated_last_line_is_a_line),
-      cmocka_unit_test(test_limit_is_exact),
-      cmocka_unit_test(test_long_line_is_reported_once_by_its_head),
-      cmocka_unit_test(test_whole_lines_are_not_copied),
-      cmocka_unit_test(test_memory_is_given_back_after_a_long_line),
-      cmocka_unit_test(test_nothing_comes_of_nothing),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,9 +37,8 @@ static void assert_time_of_day(const char *text)
   assert_in_range(ms, 0, 999);
 }
 
-static void test_entry_for_a_person(void **state)
+TEST(test_entry_for_a_person)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, false);
   host_log_write(&f.log, LOG_WARN, SLICE("before init"));
@@ -54,9 +53,8 @@ static void test_entry_for_a_person(void **state)
   buf_free(&f.seen);
 }
 
-static void test_further_lines_are_indented(void **state)
+TEST(test_further_lines_are_indented)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, false);
   host_log_write(&f.log, LOG_INFO, SLICE("one\n\ttwo\nthree\n\n"));
@@ -64,9 +62,8 @@ static void test_further_lines_are_indented(void **state)
   buf_free(&f.seen);
 }
 
-static void test_control_characters_are_shown(void **state)
+TEST(test_control_characters_are_shown)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, false);
   host_log_name(&f.log, SLICE("n\n1"));
@@ -76,9 +73,8 @@ static void test_control_characters_are_shown(void **state)
 }
 
 /* JSON that says the same, and does nothing to a terminal. */
-static void test_control_characters_in_json(void **state)
+TEST(test_control_characters_in_json)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, true);
   host_log_write(&f.log, LOG_INFO, SLICE("\x1b\n\x7f\xc2\x9b\u202e\u00e9"));
@@ -86,9 +82,8 @@ static void test_control_characters_in_json(void **state)
   buf_free(&f.seen);
 }
 
-static void test_entries_below_the_level_are_dropped(void **state)
+TEST(test_entries_below_the_level_are_dropped)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_WARN, false);
   host_log_write(&f.log, LOG_DEBUG, SLICE("no"));
@@ -98,9 +93,8 @@ static void test_entries_below_the_level_are_dropped(void **state)
   buf_free(&f.seen);
 }
 
-static void test_entry_as_json(void **state)
+TEST(test_entry_as_json)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, true);
   host_log_name(&f.log, SLICE("n\"1"));
@@ -112,9 +106,8 @@ static void test_entry_as_json(void **state)
   buf_free(&f.seen);
 }
 
-static void test_bad_utf8_is_repaired_in_json(void **state)
+TEST(test_bad_utf8_is_repaired_in_json)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, true);
   host_log_write(&f.log, LOG_INFO,
@@ -125,9 +118,8 @@ static void test_bad_utf8_is_repaired_in_json(void **state)
   buf_free(&f.seen);
 }
 
-static void test_long_names_are_cut(void **state)
+TEST(test_long_names_are_cut)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, false);
   host_log_name(&f.log, SLICE("0123456789012345678901234567890123456789"));
@@ -137,9 +129,8 @@ static void test_long_names_are_cut(void **state)
 }
 
 /* Somebody made stderr non-blocking and the pipe is full: the entry waits, and arrives whole. */
-static void test_full_pipe_is_waited_for(void **state)
+TEST(test_full_pipe_is_waited_for)
 {
-  (void)state;
   struct fixture f;
   set_up(&f, LOG_DEBUG, false);
   fcntl(f.ends[1], F_SETFL, O_NONBLOCK);
@@ -165,30 +156,12 @@ static void test_full_pipe_is_waited_for(void **state)
   close(f.ends[1]);
 }
 
-static void test_level_names(void **state)
+TEST(test_level_names)
 {
-  (void)state;
   for (int level = LOG_DEBUG; level <= LOG_ERROR; level++) {
     assert_int_equal(host_log_level_from_name(host_log_level_name((enum log_level)level)), level);
   }
   assert_int_equal(host_log_level_from_name("warn"), LOG_WARN);
   assert_int_equal(host_log_level_from_name("loud"), -1);
   assert_int_equal(host_log_level_from_name(""), -1);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_entry_for_a_person),
-      cmocka_unit_test(test_further_lines_are_indented),
-      cmocka_unit_test(test_control_characters_are_shown),
-      cmocka_unit_test(test_control_characters_in_json),
-      cmocka_unit_test(test_entries_below_the_level_are_dropped),
-      cmocka_unit_test(test_entry_as_json),
-      cmocka_unit_test(test_bad_utf8_is_repaired_in_json),
-      cmocka_unit_test(test_long_names_are_cut),
-      cmocka_unit_test(test_full_pipe_is_waited_for),
-      cmocka_unit_test(test_level_names),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

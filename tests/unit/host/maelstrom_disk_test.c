@@ -10,8 +10,8 @@
 #include <uv.h>
 
 #include "base/error.h"
-#include "cmocka_all.h"
 #include "host/maelstrom_disk.h"
+#include "test.h"
 
 static char tmp[] = "/tmp/vortex-disk-test-XXXXXX";
 
@@ -118,9 +118,8 @@ static void remember(const char *root, const char *node, const char *start)
   world_end(&w);
 }
 
-static void test_what_was_written_is_read(void **state)
+TEST_IN(make_tmp, drop_tmp, test_what_was_written_is_read)
 {
-  (void)state;
   struct world w;
   char text[8];
   world_init(&w, NULL);
@@ -153,9 +152,8 @@ static void test_what_was_written_is_read(void **state)
   world_end(&w);
 }
 
-static void test_operations_complete_in_order(void **state)
+TEST_IN(make_tmp, drop_tmp, test_operations_complete_in_order)
 {
-  (void)state;
   struct world w;
   world_init(&w, NULL);
   assert_int_equal(open_as(&w, "n1", "0"), 0);
@@ -167,18 +165,16 @@ static void test_operations_complete_in_order(void **state)
   world_end(&w);
 }
 
-static void test_a_restarted_node_remembers(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_restarted_node_remembers)
 {
-  (void)state;
   remember(NULL, "n1", "0");
   assert_true(remembers(NULL, "n1", "6"));
   assert_true(remembers(NULL, "n1", "7"));
   assert_false(remembers(NULL, "n2", "7"));
 }
 
-static void test_an_id_that_has_not_grown_is_a_new_cluster(void **state)
+TEST_IN(make_tmp, drop_tmp, test_an_id_that_has_not_grown_is_a_new_cluster)
 {
-  (void)state;
   remember(NULL, "n1", "10");
   assert_true(remembers(NULL, "n1", "12"));
   assert_false(remembers(NULL, "n1", "11"));
@@ -187,25 +183,22 @@ static void test_an_id_that_has_not_grown_is_a_new_cluster(void **state)
 }
 
 /* The first inits of a cluster are sent in any order: n1 may have got 0 in one, and 4 in the next. */
-static void test_an_id_from_before_all_were_initialised_is_a_new_cluster(void **state)
+TEST_IN(make_tmp, drop_tmp, test_an_id_from_before_all_were_initialised_is_a_new_cluster)
 {
-  (void)state;
   remember(NULL, "n1", "0");
   assert_false(remembers(NULL, "n1", "5"));
 }
 
-static void test_no_id_is_a_new_cluster(void **state)
+TEST_IN(make_tmp, drop_tmp, test_no_id_is_a_new_cluster)
 {
-  (void)state;
   remember(NULL, "n1", "10");
   assert_false(remembers(NULL, "n1", ""));
   remember(NULL, "n1", "10");
   assert_false(remembers(NULL, "n1", "1.5"));
 }
 
-static void test_a_named_folder_is_never_emptied(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_named_folder_is_never_emptied)
 {
-  (void)state;
   char root[sizeof tmp + 8];
   snprintf(root, sizeof root, "%s/data", tmp);
   remember(root, "n1", "10");
@@ -213,9 +206,8 @@ static void test_a_named_folder_is_never_emptied(void **state)
   assert_true(remembers(root, "n1", ""));
 }
 
-static void test_ids_become_names_of_one_folder(void **state)
+TEST_IN(make_tmp, drop_tmp, test_ids_become_names_of_one_folder)
 {
-  (void)state;
   char path[sizeof tmp + 64];
   struct stat st;
   snprintf(path, sizeof path, "%s/root", tmp);
@@ -224,9 +216,8 @@ static void test_ids_become_names_of_one_folder(void **state)
   assert_int_equal(stat(path, &st), 0);
 }
 
-static void test_two_processes_cannot_share_a_folder(void **state)
+TEST_IN(make_tmp, drop_tmp, test_two_processes_cannot_share_a_folder)
 {
-  (void)state;
   struct world first;
   struct world second;
   world_init(&first, NULL);
@@ -249,9 +240,8 @@ static pid_t dead_process(void)
   return child;
 }
 
-static void test_folders_of_dead_parents_go(void **state)
+TEST_IN(make_tmp, drop_tmp, test_folders_of_dead_parents_go)
 {
-  (void)state;
   /* A process that is known to be gone: its folder goes at the next start, that of this test's parent stays. */
   remember(NULL, "n1", "0");
   char path[sizeof tmp + 96];
@@ -268,9 +258,8 @@ static void test_folders_of_dead_parents_go(void **state)
 }
 
 /* A node may outlive the process that started it: what it still uses is no folder of the dead. */
-static void test_a_folder_that_is_held_stays(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_folder_that_is_held_stays)
 {
-  (void)state;
   struct world w;
   world_init(&w, NULL);
   assert_int_equal(open_as(&w, "n1", "0"), 0);
@@ -292,9 +281,8 @@ static void test_a_folder_that_is_held_stays(void **state)
 }
 
 /* Whatever the system refuses: a start fails, or the node remembers. */
-static void test_what_cannot_be_listed_is_not_taken_for_empty(void **state)
+TEST_IN(make_tmp, drop_tmp, test_what_cannot_be_listed_is_not_taken_for_empty)
 {
-  (void)state;
   char root[sizeof tmp + 8];
   snprintf(root, sizeof root, "%s/data", tmp);
   remember(root, "n1", "0");
@@ -322,9 +310,8 @@ static void test_what_cannot_be_listed_is_not_taken_for_empty(void **state)
   assert_true(refused);
 }
 
-static void test_a_place_that_is_no_folder_is_refused(void **state)
+TEST_IN(make_tmp, drop_tmp, test_a_place_that_is_no_folder_is_refused)
 {
-  (void)state;
   char path[sizeof tmp + 64];
   snprintf(path, sizeof path, "%s/vortex-lua-%lu", tmp, (unsigned long)geteuid());
   assert_int_equal(symlink("/", path), 0);
@@ -335,26 +322,4 @@ static void test_a_place_that_is_no_folder_is_refused(void **state)
   world_init(&w, "/dev/null");
   assert_int_equal(open_as(&w, "n1", "0"), ERROR_IO);
   world_end(&w);
-}
-
-#define CASE(fn) cmocka_unit_test_setup_teardown(fn, make_tmp, drop_tmp)
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      CASE(test_what_was_written_is_read),
-      CASE(test_operations_complete_in_order),
-      CASE(test_a_restarted_node_remembers),
-      CASE(test_an_id_that_has_not_grown_is_a_new_cluster),
-      CASE(test_an_id_from_before_all_were_initialised_is_a_new_cluster),
-      CASE(test_no_id_is_a_new_cluster),
-      CASE(test_a_named_folder_is_never_emptied),
-      CASE(test_ids_become_names_of_one_folder),
-      CASE(test_two_processes_cannot_share_a_folder),
-      CASE(test_folders_of_dead_parents_go),
-      CASE(test_a_folder_that_is_held_stays),
-      CASE(test_what_cannot_be_listed_is_not_taken_for_empty),
-      CASE(test_a_place_that_is_no_folder_is_refused),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

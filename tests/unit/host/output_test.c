@@ -105,34 +105,30 @@ static void slow_reader(int reader, int writer, enum output_kind kind)
   close(reader);
 }
 
-static void test_slow_reader_of_a_pipe(void **state)
+TEST(test_slow_reader_of_a_pipe)
 {
-  (void)state;
   int ends[2];
   make_pipe(ends);
   slow_reader(ends[0], ends[1], OUTPUT_OWN);
 }
 
-static void test_slow_reader_of_a_pipe_that_cannot_be_reopened(void **state)
+TEST(test_slow_reader_of_a_pipe_that_cannot_be_reopened)
 {
-  (void)state;
   int ends[2];
   make_pipe(ends);
   slow_reader(ends[0], ends[1], OUTPUT_POLLED);
 }
 
-static void test_slow_reader_of_a_socket(void **state)
+TEST(test_slow_reader_of_a_socket)
 {
-  (void)state;
   int ends[2];
   assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
   slow_reader(ends[0], ends[1], OUTPUT_SOCKET);
 }
 
 /* The only write end left is blocking: a write that does not fit would hang here, and the alarm would end the test. */
-static void test_polled_write_never_blocks(void **state)
+TEST(test_polled_write_never_blocks)
 {
-  (void)state;
   struct fixture f;
   int ends[2];
   make_pipe(ends);
@@ -151,9 +147,8 @@ static void test_polled_write_never_blocks(void **state)
   tear_down(&f);
 }
 
-static void test_file(void **state)
+TEST(test_file)
 {
-  (void)state;
   struct fixture f;
   int fd = make_file("");
   int reader = dup(fd);
@@ -173,9 +168,8 @@ static void test_file(void **state)
   tear_down(&f);
 }
 
-static void test_full_device_is_an_error(void **state)
+TEST(test_full_device_is_an_error)
 {
-  (void)state;
   struct fixture f;
   int fd = open("/dev/full", O_WRONLY);
   if (fd < 0) {
@@ -214,9 +208,8 @@ static void gone_reader(int reader, int writer, bool while_waiting)
   tear_down(&f);
 }
 
-static void test_reader_that_is_gone(void **state)
+TEST(test_reader_that_is_gone)
 {
-  (void)state;
   int ends[2];
   for (int while_waiting = 0; while_waiting < 2; while_waiting++) {
     make_pipe(ends);
@@ -226,9 +219,8 @@ static void test_reader_that_is_gone(void **state)
   }
 }
 
-static void test_flush_is_bounded(void **state)
+TEST(test_flush_is_bounded)
 {
-  (void)state;
   struct fixture f;
   int ends[2];
   make_pipe(ends);
@@ -293,32 +285,18 @@ static void shared_with_log(size_t len, int count)
   close(ends[0]);
 }
 
-static void test_log_in_the_same_pipe(void **state)
+TEST(test_log_in_the_same_pipe)
 {
-  (void)state;
   shared_with_log(700, 2000);
 }
 
-static void test_log_in_the_same_pipe_as_long_lines(void **state)
+TEST(test_log_in_the_same_pipe_as_long_lines)
 {
-  (void)state;
   shared_with_log(30000, 60);
 }
 
 int main(void)
 {
   signal(SIGPIPE, SIG_IGN);
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_slow_reader_of_a_pipe),
-      cmocka_unit_test(test_slow_reader_of_a_pipe_that_cannot_be_reopened),
-      cmocka_unit_test(test_slow_reader_of_a_socket),
-      cmocka_unit_test(test_polled_write_never_blocks),
-      cmocka_unit_test(test_file),
-      cmocka_unit_test(test_full_device_is_an_error),
-      cmocka_unit_test(test_reader_that_is_gone),
-      cmocka_unit_test(test_flush_is_bounded),
-      cmocka_unit_test(test_log_in_the_same_pipe),
-      cmocka_unit_test(test_log_in_the_same_pipe_as_long_lines),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  return test_run(NULL, NULL);
 }

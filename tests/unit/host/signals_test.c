@@ -2,9 +2,8 @@
 
 #include "host/child.h"
 
-static void test_signal_ends_the_node_in_order(void **state)
+TEST(test_signal_ends_the_node_in_order)
 {
-  (void)state;
   const int signals[] = {SIGINT, SIGTERM};
   for (int i = 0; i < 2; i++) {
     struct child c = start_child();
@@ -19,9 +18,8 @@ static void test_signal_ends_the_node_in_order(void **state)
 }
 
 /* timeout(1) does that: it must not cost the end in order. */
-static void test_the_same_signal_twice_at_once_is_one(void **state)
+TEST(test_the_same_signal_twice_at_once_is_one)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "task", "");
   assert_answer(c.out, "task_ok");
@@ -67,9 +65,8 @@ static void hear_one_of_two(bool shared)
 }
 
 /* What the loop has heard of it counts for both: else the end in order would be cut short as a loop that is stuck. */
-static void test_the_same_signal_is_heard_once(void **state)
+TEST(test_the_same_signal_is_heard_once)
 {
-  (void)state;
   for (int shared = 0; shared < 2; shared++) {
     int status = TOO_LATE;
     for (int i = 0; i < 100 && (status == TOO_LATE || status == 128 + SIGTERM); i++) { /* on a busy machine */
@@ -102,9 +99,8 @@ static void end_by_force(struct child *c)
   close_child(c);
 }
 
-static void test_second_signal_ends_the_process_at_once(void **state)
+TEST(test_second_signal_ends_the_process_at_once)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "task", ""); /* would take its second */
   assert_answer(c.out, "task_ok");
@@ -113,18 +109,16 @@ static void test_second_signal_ends_the_process_at_once(void **state)
   end_by_force(&c);
 }
 
-static void test_second_signal_ends_a_handler_that_hangs(void **state)
+TEST(test_second_signal_ends_a_handler_that_hangs)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "spin", ",\"ms\":1000000");
   await_line(c.err, "spinning");
   end_by_force(&c);
 }
 
-static void test_the_first_signal_ends_a_handler_that_hangs(void **state)
+TEST(test_the_first_signal_ends_a_handler_that_hangs)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "spin", ",\"ms\":1000000");
   await_line(c.err, "spinning");
@@ -143,9 +137,8 @@ static void count_signal(uv_signal_t *handle, int signal)
 }
 
 /* A script's own handler: libuv puts it in the place of ours. */
-static void test_a_signal_that_libuv_handles_is_noted_too(void **state)
+TEST(test_a_signal_that_libuv_handles_is_noted_too)
 {
-  (void)state;
   int caught = 0;
   uv_loop_t loop;
   uv_signal_t handle = {.data = &caught};
@@ -195,9 +188,8 @@ static long read_age(struct child *c)
 }
 
 /* What came while the process was stopped is as old as its last turn, and is handled before timers that fell due. */
-static void test_lines_age_while_the_process_is_stopped(void **state)
+TEST(test_lines_age_while_the_process_is_stopped)
 {
-  (void)state;
   struct child c = start_child();
   struct pollfd early = {.fd = c.out, .events = POLLIN, .revents = POLLIN};
   for (int i = 0; i < 20 && early.revents != 0; i++) { /* on a loaded machine the timer may fall due before the stop */
@@ -222,9 +214,8 @@ static void test_lines_age_while_the_process_is_stopped(void **state)
 }
 
 /* A continuation that is noted late would age a line that came long after it. */
-static void test_continuing_an_idle_process_ages_nothing_later(void **state)
+TEST(test_continuing_an_idle_process_ages_nothing_later)
 {
-  (void)state;
   struct child c = start_child();
   long best = PATIENCE_MS;
   for (int i = 0; i < 20 && best >= 150; i++) { /* on a loaded machine the signal may take its time */
@@ -238,9 +229,8 @@ static void test_continuing_an_idle_process_ages_nothing_later(void **state)
   end_child(&c);
 }
 
-static void test_handler_that_holds_the_loop_is_reported_once(void **state)
+TEST(test_handler_that_holds_the_loop_is_reported_once)
 {
-  (void)state;
   struct child c = start_child();
   command(&c, "spin", ",\"ms\":2500");
   assert_answer(c.out, "spin_ok");
@@ -260,17 +250,5 @@ static void test_handler_that_holds_the_loop_is_reported_once(void **state)
 int main(void)
 {
   signal(SIGPIPE, SIG_IGN);
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_signal_ends_the_node_in_order),
-      cmocka_unit_test(test_the_same_signal_twice_at_once_is_one),
-      cmocka_unit_test(test_the_same_signal_is_heard_once),
-      cmocka_unit_test(test_second_signal_ends_the_process_at_once),
-      cmocka_unit_test(test_second_signal_ends_a_handler_that_hangs),
-      cmocka_unit_test(test_the_first_signal_ends_a_handler_that_hangs),
-      cmocka_unit_test(test_a_signal_that_libuv_handles_is_noted_too),
-      cmocka_unit_test(test_lines_age_while_the_process_is_stopped),
-      cmocka_unit_test(test_continuing_an_idle_process_ages_nothing_later),
-      cmocka_unit_test(test_handler_that_holds_the_loop_is_reported_once),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  return test_run(NULL, NULL);
 }

@@ -168,9 +168,8 @@ static int run(const struct attempt *a, struct buf *out)
   return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-static void test_what_ends_the_process(void **state)
+TEST(test_what_ends_the_process)
 {
-  (void)state;
   const struct attempt attempts[] = {
       {applies_too_long, "n1", false, 1,
        " n1 error raft kv: entry 17 cannot be applied, and the process ends: apply has not returned after 10 s of processor time. If no "
@@ -213,9 +212,8 @@ static void fills_its_log(struct stuck *s)
 }
 
 /* Nobody reads what it says: it ends all the same. */
-static void test_a_full_log_keeps_nothing_alive(void **state)
+TEST(test_a_full_log_keeps_nothing_alive)
 {
-  (void)state;
   int log[2];
   make_pipe(log);
   pid_t pid = fork();
@@ -233,13 +231,4 @@ static void test_a_full_log_keeps_nothing_alive(void **state)
   assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 1);
   close(log[0]);
   close(log[1]);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_what_ends_the_process),
-      cmocka_unit_test(test_a_full_log_keeps_nothing_alive),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

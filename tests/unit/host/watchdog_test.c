@@ -38,9 +38,8 @@ static void hold_for(uint64_t ns)
   }
 }
 
-static void test_long_work_is_reported_once(void **state)
+TEST(test_long_work_is_reported_once)
 {
-  (void)state;
   struct watchdog w = {0};
   this_thread = pthread_self();
   atomic_store(&reports, 0);
@@ -57,9 +56,8 @@ static void test_long_work_is_reported_once(void **state)
   watchdog_stop(&w);
 }
 
-static void test_short_work_and_waiting_are_not_reported(void **state)
+TEST(test_short_work_and_waiting_are_not_reported)
 {
-  (void)state;
   struct watchdog w = {0};
   atomic_store(&reports, 0);
   assert_int_equal(watchdog_start(&w, &config), 0);
@@ -90,9 +88,8 @@ static bool hear(void *arg, const struct watchdog_held *held)
   return held->looks == 3 * WATCHDOG_LOOKS;
 }
 
-static void test_work_that_goes_on_is_heard_of_and_can_be_ended(void **state)
+TEST(test_work_that_goes_on_is_heard_of_and_can_be_ended)
 {
-  (void)state;
   struct watchdog w = {0};
   struct listener l = {0};
   struct watchdog_config heard = config;
@@ -115,23 +112,11 @@ static void test_work_that_goes_on_is_heard_of_and_can_be_ended(void **state)
   watchdog_stop(&w);
 }
 
-static void test_stopping_twice_and_unstarted_is_fine(void **state)
+TEST(test_stopping_twice_and_unstarted_is_fine)
 {
-  (void)state;
   struct watchdog w = {0};
   watchdog_stop(&w);
   assert_int_equal(watchdog_start(&w, &config), 0);
   watchdog_stop(&w);
   watchdog_stop(&w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_long_work_is_reported_once),
-      cmocka_unit_test(test_short_work_and_waiting_are_not_reported),
-      cmocka_unit_test(test_work_that_goes_on_is_heard_of_and_can_be_ended),
-      cmocka_unit_test(test_stopping_twice_and_unstarted_is_fine),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

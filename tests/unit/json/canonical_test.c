@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
+#include "test.h"
 #include "json/json_cases.h"
 #include "json/respell.h"
 #include "json/scan.h"
@@ -119,9 +119,8 @@ static const char *const cases[][2] = {
      "{\"a\":{\"e\":2,\"f\":1},\"b\":{\"c\":2,\"d\":1}}"},
 };
 
-static void test_cases(void **state)
+TEST(test_cases)
 {
-  (void)state;
   struct guarded memory;
   guarded_init(&memory, 4096);
   for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -134,9 +133,8 @@ static void test_cases(void **state)
 }
 
 /* Whatever the scanner accepts has a canonical form that it accepts too, and that is its own. */
-static void test_suite(void **state)
+TEST(test_suite)
 {
-  (void)state;
   static const struct slice suite[] = {
 #define CASE(verdict, name, text) {text, sizeof(text) - 1},
       JSON_CASES(CASE)
@@ -244,9 +242,8 @@ static void write_value(struct prng *p, unsigned depth, struct buf *out)
   buf_append_char(out, kind == 0 ? '}' : ']');
 }
 
-static void test_random(void **state)
+TEST(test_random)
 {
-  (void)state;
   struct prng p;
   struct buf value = {0};
   struct buf other = {0};
@@ -269,9 +266,8 @@ static void test_random(void **state)
 
 /* As deep as the scanner allows, out of order on every level, around something large: time would be their product if levels were copied or
  * looked into again and again. */
-static void test_deep(void **state)
+TEST(test_deep)
 {
-  (void)state;
   enum {
     LARGE = 1 << 20
   };
@@ -299,9 +295,8 @@ static void test_deep(void **state)
 }
 
 /* The value ends where it ends, whatever follows. */
-static void test_inside(void **state)
+TEST(test_inside)
 {
-  (void)state;
   static const char *const texts[] = {"[12,3]", "[{\"b\":1,\"a\":2},3]", "[\"x\" ,3]", "[1.0,3]", "[true,3]", "[[ ],3]"};
   static const char *const first[] = {"12", "{\"a\":2,\"b\":1}", "\"x\"", "1", "true", "[]"};
   for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
@@ -312,13 +307,4 @@ static void test_inside(void **state)
     assert_true(*behind == ',' || *behind == ' ');
     buf_free(&out);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_cases), cmocka_unit_test(test_suite),  cmocka_unit_test(test_random),
-      cmocka_unit_test(test_deep),  cmocka_unit_test(test_inside),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

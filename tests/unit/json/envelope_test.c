@@ -5,8 +5,8 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
+#include "test.h"
 
 static struct guarded guard;
 static struct buf scratch;
@@ -25,9 +25,8 @@ static void expect_slice(struct slice got, const char *expected)
   }
 }
 
-static void the_fields_are_found(void **state)
+TEST(the_fields_are_found)
 {
-  (void)state;
   assert_int_equal(scan("{\"id\":5,\"src\":\"c2\",\"dest\":\"n0\",\"body\":{\"echo\":\"Please echo 70\",\"type\":\"echo\",\"msg_id\":1}}"),
                    0);
   expect_slice(envelope.src, "c2");
@@ -40,9 +39,8 @@ static void the_fields_are_found(void **state)
   assert_int_equal(scratch.len, 0);
 }
 
-static void white_space_is_allowed_wherever_json_allows_it(void **state)
+TEST(white_space_is_allowed_wherever_json_allows_it)
 {
-  (void)state;
   assert_int_equal(scan(" { \"body\" : { \"in_reply_to\" : -1.5e3 , \"type\" : \"x\" } , \"dest\"\t:\r\"n\" , \"src\":\"c\" } \r"), 0);
   expect_slice(envelope.in_reply_to, "-1.5e3");
   expect_slice(envelope.msg_id, "");
@@ -50,9 +48,8 @@ static void white_space_is_allowed_wherever_json_allows_it(void **state)
   expect_slice(envelope.body, "{ \"in_reply_to\" : -1.5e3 , \"type\" : \"x\" }");
 }
 
-static void our_keys_count_only_in_their_places(void **state)
+TEST(our_keys_count_only_in_their_places)
 {
-  (void)state;
   assert_int_equal(scan("{\"type\":1,\"msg_id\":\"x\",\"src\":\"a\",\"dest\":\"b\",\"x\":{\"src\":3,\"body\":[]},"
                         "\"body\":{\"src\":1,\"dest\":[{\"type\":7}],\"type\":\"t\",\"id\":{},\"deep\":{\"msg_id\":8,\"type\":0}}}"),
                    0);
@@ -62,9 +59,8 @@ static void our_keys_count_only_in_their_places(void **state)
   expect_slice(envelope.id, "");
 }
 
-static void keys_of_equal_length_are_told_apart(void **state)
+TEST(keys_of_equal_length_are_told_apart)
 {
-  (void)state;
   assert_int_equal(scan("{\"srk\":1,\"src\":\"a\",\"desk\":2,\"dest\":\"b\",\"bodi\":3,\"ie\":9,\"Src\":5,\"body\":{\"tipe\":1,\"type\":"
                         "\"t\",\"msg_ie\":2,"
                         "\"in_reply_tp\":3}}"),
@@ -77,9 +73,8 @@ static void keys_of_equal_length_are_told_apart(void **state)
   expect_slice(envelope.id, "");
 }
 
-static void the_last_of_duplicates_counts(void **state)
+TEST(the_last_of_duplicates_counts)
 {
-  (void)state;
   assert_int_equal(
       scan("{\"src\":7,\"src\":\"a\",\"dest\":\"\",\"dest\":\"b\",\"body\":{\"type\":\"t\",\"type\":\"u\",\"msg_id\":1,\"msg_id\":2}}"), 0);
   expect_slice(envelope.src, "a");
@@ -91,9 +86,8 @@ static void the_last_of_duplicates_counts(void **state)
   assert_int_equal(scan("{\"src\":\"a\",\"src\":7,\"dest\":\"b\",\"body\":{\"type\":\"t\"}}"), ERROR_ENVELOPE);
 }
 
-static void a_later_body_replaces_the_earlier_one(void **state)
+TEST(a_later_body_replaces_the_earlier_one)
 {
-  (void)state;
   assert_int_equal(
       scan("{\"body\":{\"type\":\"t\",\"msg_id\":1,\"in_reply_to\":2},\"src\":\"a\",\"dest\":\"b\",\"body\":{\"type\":\"u\"}}"), 0);
   expect_slice(envelope.body, "{\"type\":\"u\"}");
@@ -107,9 +101,8 @@ static void a_later_body_replaces_the_earlier_one(void **state)
   assert_int_equal(scan("{\"body\":3,\"src\":\"a\",\"dest\":\"b\",\"body\":{\"type\":\"t\"}}"), 0);
 }
 
-static void escaped_keys_are_what_they_spell(void **state)
+TEST(escaped_keys_are_what_they_spell)
 {
-  (void)state;
   assert_int_equal(
       scan("{\"\\u0073rc\":\"a\",\"de\\u0073t\":\"b\",\"\\u0069\\u0064\":4,\"bo\\u0064y\":{\"\\u0074\\u0079\\u0070\\u0065\":\"t\","
            "\"\\u0069\\u006E\\u005F\\u0072\\u0065\\u0070\\u006c\\u0079\\u005f\\u0074\\u006F\":12,\"msg\\u005fid\":3}}"),
@@ -129,9 +122,8 @@ static void escaped_keys_are_what_they_spell(void **state)
   expect_slice(envelope.type, "t");
 }
 
-static void escaped_names_are_spelled_out_in_scratch(void **state)
+TEST(escaped_names_are_spelled_out_in_scratch)
 {
-  (void)state;
   assert_int_equal(scan("{\"src\":\"c\\u0031\",\"dest\":\"\\u006e\\\"\",\"body\":{\"type\":\"\\ud83d\\ude39\\ud800\"}}"), 0);
   expect_slice(envelope.src, "c1");
   expect_slice(envelope.dest, "n\"");
@@ -139,9 +131,8 @@ static void escaped_names_are_spelled_out_in_scratch(void **state)
   assert_true(envelope.src.ptr >= scratch.data && envelope.type.ptr + envelope.type.len <= scratch.data + scratch.len);
 }
 
-static void what_is_not_an_envelope_is_named(void **state)
+TEST(what_is_not_an_envelope_is_named)
 {
-  (void)state;
   static const struct {
     const char *line;
     const char *at; /* the text at the offset */
@@ -171,9 +162,8 @@ static void what_is_not_an_envelope_is_named(void **state)
   }
 }
 
-static void what_is_not_json_is_that_first(void **state)
+TEST(what_is_not_json_is_that_first)
 {
-  (void)state;
   static const char *const lines[] = {
       "",
       " ",
@@ -202,9 +192,8 @@ static void what_is_not_json_is_that_first(void **state)
   }
 }
 
-static void a_body_is_scanned_by_itself(void **state)
+TEST(a_body_is_scanned_by_itself)
 {
-  (void)state;
   struct slice body = guarded_place(&guard, SLICE(" {\"type\":\"\\u0074\",\"msg_id\":18446744073709551616,\"body\":{\"type\":1}} "));
   assert_int_equal(json_body_scan(body, &scratch, &envelope, &error), 0);
   expect_slice(envelope.type, "t");
@@ -221,9 +210,8 @@ static void a_body_is_scanned_by_itself(void **state)
 }
 
 /* The envelope scanner and json_scan count the same containers: the body stands at depth 1. */
-static void depth_is_counted_from_the_top(void **state)
+TEST(depth_is_counted_from_the_top)
 {
-  (void)state;
   for (int depth = JSON_DEPTH_MAX - 3; depth <= JSON_DEPTH_MAX + 1; depth++) {
     struct buf line = {0};
     buf_append_str(&line, "{\"src\":\"a\",\"dest\":\"b\",\"body\":{\"type\":\"t\",\"x\":");
@@ -243,9 +231,8 @@ static void depth_is_counted_from_the_top(void **state)
 }
 
 /* Random damage to real lines, flush against forbidden memory: the two scanners agree on what is JSON and where it ends. */
-static void damaged_lines_are_judged_as_by_the_scanner(void **state)
+TEST(damaged_lines_are_judged_as_by_the_scanner)
 {
-  (void)state;
   static const char alphabet[] = "{}[]\":,\\u09-.e tn\xC3\xA4\xFF";
   static const char *const lines[] = {
       "{\"id\":5,\"src\":\"c2\",\"dest\":\"n0\",\"body\":{\"echo\":\"Please echo 70\",\"type\":\"echo\",\"msg_id\":1}}",
@@ -281,9 +268,8 @@ static void damaged_lines_are_judged_as_by_the_scanner(void **state)
   assert_true(accepted > 1000 && not_envelopes > 1000);
 }
 
-static void tokens_are_compared_digit_by_digit(void **state)
+TEST(tokens_are_compared_digit_by_digit)
 {
-  (void)state;
   assert_true(json_token_is(SLICE("0"), 0));
   assert_true(json_token_is(SLICE("7"), 7));
   assert_true(json_token_is(SLICE("1234567890"), 1234567890));
@@ -318,21 +304,5 @@ static int tear_down(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(the_fields_are_found),
-      cmocka_unit_test(white_space_is_allowed_wherever_json_allows_it),
-      cmocka_unit_test(our_keys_count_only_in_their_places),
-      cmocka_unit_test(keys_of_equal_length_are_told_apart),
-      cmocka_unit_test(the_last_of_duplicates_counts),
-      cmocka_unit_test(a_later_body_replaces_the_earlier_one),
-      cmocka_unit_test(escaped_keys_are_what_they_spell),
-      cmocka_unit_test(escaped_names_are_spelled_out_in_scratch),
-      cmocka_unit_test(what_is_not_an_envelope_is_named),
-      cmocka_unit_test(what_is_not_json_is_that_first),
-      cmocka_unit_test(a_body_is_scanned_by_itself),
-      cmocka_unit_test(depth_is_counted_from_the_top),
-      cmocka_unit_test(damaged_lines_are_judged_as_by_the_scanner),
-      cmocka_unit_test(tokens_are_compared_digit_by_digit),
-  };
-  return cmocka_run_group_tests(tests, set_up, tear_down);
+  return test_run(set_up, tear_down);
 }

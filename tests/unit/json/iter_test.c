@@ -1,11 +1,10 @@
 /* Walking members and elements of accepted text. */
 #include "json/iter.h"
 
-#include "cmocka_all.h"
+#include "test.h"
 
-static void test_members(void **state)
+TEST(test_members)
 {
-  (void)state;
   struct json_iter it;
   struct slice key;
   struct slice value;
@@ -25,9 +24,8 @@ static void test_members(void **state)
   assert_false(json_iter_member(&it, &key, &value));
 }
 
-static void test_elements(void **state)
+TEST(test_elements)
 {
-  (void)state;
   static const char *const expected[] = {"1", "\"a,b\"", "[]", "{\"x\":[2]}", "null"};
   struct json_iter it;
   struct slice value;
@@ -41,9 +39,8 @@ static void test_elements(void **state)
   assert_false(json_iter_element(&it, &value));
 }
 
-static void test_value_string(void **state)
+TEST(test_value_string)
 {
-  (void)state;
   struct buf out = {0};
   assert_true(json_value_string(SLICE("\"n\\u0031\""), &out));
   assert_true(slice_equal(buf_slice(&out), SLICE("n1")));
@@ -55,9 +52,8 @@ static void test_value_string(void **state)
   buf_free(&out);
 }
 
-static void test_value_c_string(void **state)
+TEST(test_value_c_string)
 {
-  (void)state;
   struct buf out = {0};
   assert_true(json_value_c_string(SLICE("\"n\\u0031\""), &out));
   assert_string_equal(out.data, "n1");
@@ -70,9 +66,8 @@ static void test_value_c_string(void **state)
   buf_free(&out);
 }
 
-static void test_value_integer(void **state)
+TEST(test_value_integer)
 {
-  (void)state;
   static const char *const others[] = {"", "\"1\"", "1.5", "9223372036854775808", "null", "[1]", "-0.5"};
   int64_t out = 0;
   assert_true(json_value_integer(SLICE("-17"), &out));
@@ -83,9 +78,8 @@ static void test_value_integer(void **state)
   }
 }
 
-static void test_member(void **state)
+TEST(test_member)
 {
-  (void)state;
   struct slice object = SLICE("{\"a\":1,\"b\":{\"c\":3},\"\\u0061\":2}");
   assert_true(slice_equal(json_member(object, SLICE("a")), SLICE("2")));
   assert_true(slice_equal(json_member(object, SLICE("b")), SLICE("{\"c\":3}")));
@@ -93,9 +87,8 @@ static void test_member(void **state)
   assert_int_equal(json_member(SLICE("{}"), SLICE("a")).len, 0);
 }
 
-static void test_find(void **state)
+TEST(test_find)
 {
-  (void)state;
   struct slice a = SLICE("old");
   struct slice b = a;
   struct slice c = a;
@@ -112,14 +105,4 @@ static void test_find(void **state)
   assert_int_equal(c.len, 0);
   assert_false(json_find(SLICE(""), {SLICE("d"), &d}));
   assert_int_equal(d.len, 0);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_members),        cmocka_unit_test(test_elements),      cmocka_unit_test(test_value_string),
-      cmocka_unit_test(test_value_c_string), cmocka_unit_test(test_value_integer), cmocka_unit_test(test_member),
-      cmocka_unit_test(test_find),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Whatever a text looks like, its line has one newline, and reads as the same message. */
-#include "cmocka_all.h"
+#include "test.h"
 #include "json/envelope.h"
 #include "json/line.h"
 
@@ -24,9 +24,8 @@ static void expect_request(const char *body, const char *line)
   buf_free(&scratch);
 }
 
-static void test_line_breaks_are_blanks(void **state)
+TEST(test_line_breaks_are_blanks)
 {
-  (void)state;
   expect_request("{\"type\":\"x\"}", "before\n{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"x\",\"msg_id\":7}}\n");
   expect_request("\n{\n\"type\":\r\n\"x\"\n}\n\n",
                  "before\n{\"src\":\"c1\",\"dest\":\"n1\",\"body\": { \"type\":\r \"x\" ,\"msg_id\":7}}\n");
@@ -35,9 +34,8 @@ static void test_line_breaks_are_blanks(void **state)
 }
 
 /* A body that is accepted by itself must not be refused in its message. */
-static void test_the_message_counts_as_a_container(void **state)
+TEST(test_the_message_counts_as_a_container)
 {
-  (void)state;
   for (int depth = JSON_DEPTH_MAX - 2; depth <= JSON_DEPTH_MAX; depth++) {
     struct buf body = {0};
     struct buf line = {0};
@@ -63,21 +61,10 @@ static void test_the_message_counts_as_a_container(void **state)
   }
 }
 
-static void test_what_stands_in_front(void **state)
+TEST(test_what_stands_in_front)
 {
-  (void)state;
   assert_int_equal(json_lead(SLICE("")), 0);
   assert_int_equal(json_lead(SLICE("{ ")), 0);
   assert_int_equal(json_lead(SLICE("\xEF\xBB\xBF \t\r\n{\n")), 7);
   assert_int_equal(json_lead(SLICE("\0{")), 0);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_line_breaks_are_blanks),
-      cmocka_unit_test(test_the_message_counts_as_a_container),
-      cmocka_unit_test(test_what_stands_in_front),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Writing bytes that may be anything. */
-#include "cmocka_all.h"
+#include "test.h"
 #include "json/scan.h"
 #include "json/write.h"
 
@@ -16,17 +16,15 @@ static void expect(struct slice bytes, const char *text)
   buf_free(&out);
 }
 
-static void test_text(void **state)
+TEST(test_text)
 {
-  (void)state;
   expect(SLICE(""), "\"\"");
   expect(SLICE("plain \"quoted\"\n"), "\"plain \\\"quoted\\\"\\n\"");
   expect(SLICE("\xC3\xA9\xF0\x9F\x98\x80"), "\"\xC3\xA9\xF0\x9F\x98\x80\"");
 }
 
-static void test_what_is_not_utf8_is_replaced(void **state)
+TEST(test_what_is_not_utf8_is_replaced)
 {
-  (void)state;
   expect(SLICE("a\xFF"
                "b"),
          "\"a" REPLACED "b\"");
@@ -34,13 +32,4 @@ static void test_what_is_not_utf8_is_replaced(void **state)
   expect(SLICE("\xE2\x82"), "\"" REPLACED REPLACED "\"");
   expect(SLICE("\xED\xA0\x80\xC3\xA9"), "\"" REPLACED REPLACED REPLACED "\xC3\xA9\"");
   expect(SLICE("\x80\x80x"), "\"" REPLACED REPLACED "x\"");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_text),
-      cmocka_unit_test(test_what_is_not_utf8_is_replaced),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
+#include "test.h"
 #include "json/locales.h"
 
 static struct guarded guard;
@@ -29,9 +29,8 @@ static void expect_real(const char *token, double expected)
   }
 }
 
-static void integers_are_exact(void **state)
+TEST(integers_are_exact)
 {
-  (void)state;
   expect_integer("0", 0);
   expect_integer("-0", 0);
   expect_integer("7", 7);
@@ -42,9 +41,8 @@ static void integers_are_exact(void **state)
   expect_integer("-9223372036854775808", INT64_MIN);
 }
 
-static void integers_beyond_64_bits_are_doubles(void **state)
+TEST(integers_beyond_64_bits_are_doubles)
 {
-  (void)state;
   expect_real("9223372036854775808", 0x1p63);
   expect_real("-9223372036854775809", -0x1p63);
   expect_real("18446744073709551615", 0x1p64);
@@ -53,9 +51,8 @@ static void integers_beyond_64_bits_are_doubles(void **state)
   expect_real("99999999999999999999999999999999999999999", 1e41);
 }
 
-static void random_integers_are_exact(void **state)
+TEST(random_integers_are_exact)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 1);
   for (int i = 0; i < 100000; i++) {
@@ -67,9 +64,8 @@ static void random_integers_are_exact(void **state)
   }
 }
 
-static void fractions_and_exponents_make_doubles(void **state)
+TEST(fractions_and_exponents_make_doubles)
 {
-  (void)state;
   expect_real("0.0", 0.0);
   expect_real("-0.0", -0.0);
   expect_real("-0e5", -0.0);
@@ -90,9 +86,8 @@ static void fractions_and_exponents_make_doubles(void **state)
   expect_real("123456789012345678901234567890.123456789", 123456789012345678901234567890.123456789);
 }
 
-static void the_edges_of_the_range(void **state)
+TEST(the_edges_of_the_range)
 {
-  (void)state;
   expect_real("1.7976931348623157e308", 0x1.fffffffffffffp1023);
   expect_real("1.7976931348623159e308", INFINITY);
   expect_real("-1e309", -INFINITY);
@@ -108,9 +103,8 @@ static void the_edges_of_the_range(void **state)
   expect_real("2.2250738585072011e-308", 2.2250738585072011e-308);
 }
 
-static void very_long_tokens_are_read(void **state)
+TEST(very_long_tokens_are_read)
 {
-  (void)state;
   struct buf b = {0};
   buf_append_str(&b, "0.");
   for (int i = 0; i < 200000; i++) {
@@ -126,9 +120,8 @@ static void very_long_tokens_are_read(void **state)
 }
 
 /* Against the C library, which rounds correctly: random digits, points and exponents around every switch between the two ways. */
-static void random_decimals_agree_with_strtod(void **state)
+TEST(random_decimals_agree_with_strtod)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 2);
   for (int i = 0; i < 300000; i++) {
@@ -150,9 +143,8 @@ static void random_decimals_agree_with_strtod(void **state)
   }
 }
 
-static void numbers_do_not_depend_on_the_locale(void **state)
+TEST(numbers_do_not_depend_on_the_locale)
 {
-  (void)state;
   if (!enter_comma_locale()) {
     print_message("skipped: no locale with a decimal comma is installed\n");
     skip();
@@ -180,9 +172,8 @@ static void expect_reading(struct slice raw, struct slice expected, int unpaired
   buf_free(&out);
 }
 
-static void strings_are_unescaped(void **state)
+TEST(strings_are_unescaped)
 {
-  (void)state;
   expect_reading(SLICE(""), SLICE(""), 0);
   expect_reading(SLICE("plain \xC3\xA4"), SLICE("plain \xC3\xA4"), 0);
   expect_reading(SLICE("\\\"\\\\\\/\\b\\f\\n\\r\\t"), SLICE("\"\\/\b\f\n\r\t"), 0);
@@ -192,9 +183,8 @@ static void strings_are_unescaped(void **state)
   expect_reading(SLICE("\\\\u0041"), SLICE("\\u0041"), 0);
 }
 
-static void surrogates_pair_up_or_are_replaced(void **state)
+TEST(surrogates_pair_up_or_are_replaced)
 {
-  (void)state;
   expect_reading(SLICE("\\ud83d\\ude39"), SLICE("\xF0\x9F\x98\xB9"), 0);
   expect_reading(SLICE("\\uD800\\uDC00\\uDBFF\\uDFFF"), SLICE("\xF0\x90\x80\x80\xF4\x8F\xBF\xBF"), 0);
 #define GONE "\xEF\xBF\xBD"
@@ -212,9 +202,8 @@ static void surrogates_pair_up_or_are_replaced(void **state)
 #undef GONE
 }
 
-static void every_code_unit_is_read(void **state)
+TEST(every_code_unit_is_read)
 {
-  (void)state;
   for (unsigned c = 0; c < 0x10000; c++) {
     char raw[8];
     snprintf(raw, sizeof raw, "\\u%04x", c);
@@ -234,9 +223,8 @@ static void every_code_unit_is_read(void **state)
   }
 }
 
-static void the_end_of_a_string_is_found(void **state)
+TEST(the_end_of_a_string_is_found)
 {
-  (void)state;
   static const struct {
     const char *text;
     size_t end;
@@ -280,19 +268,5 @@ static int tear_down(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(integers_are_exact),
-      cmocka_unit_test(integers_beyond_64_bits_are_doubles),
-      cmocka_unit_test(random_integers_are_exact),
-      cmocka_unit_test(fractions_and_exponents_make_doubles),
-      cmocka_unit_test(the_edges_of_the_range),
-      cmocka_unit_test(very_long_tokens_are_read),
-      cmocka_unit_test(random_decimals_agree_with_strtod),
-      cmocka_unit_test(numbers_do_not_depend_on_the_locale),
-      cmocka_unit_test(strings_are_unescaped),
-      cmocka_unit_test(surrogates_pair_up_or_are_replaced),
-      cmocka_unit_test(every_code_unit_is_read),
-      cmocka_unit_test(the_end_of_a_string_is_found),
-  };
-  return cmocka_run_group_tests(tests, set_up, tear_down);
+  return test_run(set_up, tear_down);
 }

@@ -3,8 +3,8 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
+#include "test.h"
 #include "json/json_cases.h"
 
 enum verdict {
@@ -45,9 +45,8 @@ static int verdict(struct slice text)
   return scan(text, &error);
 }
 
-static void the_catalogue_is_judged_as_promised(void **state)
+TEST(the_catalogue_is_judged_as_promised)
 {
-  (void)state;
   for (int i = 0; i < CASE_COUNT; i++) {
     if (verdict(cases[i].text) != cases[i].verdict) {
       fail_msg("%s is %s", cases[i].name, cases[i].verdict == ACCEPT ? "refused" : "accepted");
@@ -56,9 +55,8 @@ static void the_catalogue_is_judged_as_promised(void **state)
 }
 
 /* White space around and containers around change no verdict (of a text that is not refused for what follows it). */
-static void the_verdict_does_not_depend_on_the_surroundings(void **state)
+TEST(the_verdict_does_not_depend_on_the_surroundings)
 {
-  (void)state;
   for (int i = 0; i < CASE_COUNT; i++) {
     if (cases[i].verdict != ACCEPT) {
       continue;
@@ -80,9 +78,8 @@ static void the_verdict_does_not_depend_on_the_surroundings(void **state)
 
 /* A text is refused at the first byte that cannot continue it: cut behind that byte it is refused just so, and cut before it, it is
  * either whole or ends unexpectedly. */
-static void the_offset_names_the_first_impossible_byte(void **state)
+TEST(the_offset_names_the_first_impossible_byte)
 {
-  (void)state;
   for (int i = 0; i < CASE_COUNT; i++) {
     struct json_error error;
     struct json_error cut;
@@ -103,9 +100,8 @@ static void the_offset_names_the_first_impossible_byte(void **state)
   }
 }
 
-static void every_prefix_ends_unexpectedly(void **state)
+TEST(every_prefix_ends_unexpectedly)
 {
-  (void)state;
   struct slice text = SLICE("{\"src\":\"c1\",\"b\xC3\xA4\\u00e4\\n\":[1,-2.5e+3,true,false,null,{\"\xF0\x9F\x8C\x80\":[]}]}");
   for (size_t n = 0; n < text.len; n++) {
     struct json_error error;
@@ -138,9 +134,8 @@ static int nested(const char *opener, const char *closer, size_t depth, int open
   return result;
 }
 
-static void nesting_has_a_limit(void **state)
+TEST(nesting_has_a_limit)
 {
-  (void)state;
   assert_int_equal(nested("[", "]", 500, 0), ACCEPT); /* i_structure_500_nested_arrays */
   assert_int_equal(nested("[", "]", JSON_DEPTH_MAX, 0), ACCEPT);
   assert_int_equal(nested("[", "]", JSON_DEPTH_MAX + 1, 0), REFUSE);
@@ -187,9 +182,8 @@ static int is_utf8(const unsigned char *at, size_t len)
   return 1;
 }
 
-static void strings_are_utf8_exactly(void **state)
+TEST(strings_are_utf8_exactly)
 {
-  (void)state;
   /* All pairs of bytes, then the corners of three and four, each at several places relative to the words of eight. */
   static const unsigned char corners[] = {0x41, 0x7F, 0x80, 0x8F, 0x90, 0x9F, 0xA0, 0xBF, 0xC0,
                                           0xC2, 0xE0, 0xED, 0xEF, 0xF0, 0xF4, 0xF5, 0xFF};
@@ -215,9 +209,8 @@ static void strings_are_utf8_exactly(void **state)
   }
 }
 
-static void control_characters_are_refused_wherever_they_stand(void **state)
+TEST(control_characters_are_refused_wherever_they_stand)
 {
-  (void)state;
   char text[40];
   for (size_t len = 1; len < 36; len++) {
     for (size_t at = 0; at < len; at++) {
@@ -240,9 +233,8 @@ static void control_characters_are_refused_wherever_they_stand(void **state)
 }
 
 /* Random mutations of valid texts, each scanned flush against forbidden memory: whatever comes in, nothing behind it is read. */
-static void nothing_behind_the_text_is_read(void **state)
+TEST(nothing_behind_the_text_is_read)
 {
-  (void)state;
   static const char alphabet[] = "{}[]\":,\\u09-+.eEtrfalsn \n\xC3\xA4\xF0\x9F\x8C\x80\xED\xA0";
   struct prng p;
   prng_init(&p, 5);
@@ -262,9 +254,8 @@ static void nothing_behind_the_text_is_read(void **state)
   }
 }
 
-static void reasons_say_what_is_wrong(void **state)
+TEST(reasons_say_what_is_wrong)
 {
-  (void)state;
   static const struct {
     const char *text;
     size_t offset;
@@ -314,16 +305,5 @@ static int tear_down(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(the_catalogue_is_judged_as_promised),
-      cmocka_unit_test(the_verdict_does_not_depend_on_the_surroundings),
-      cmocka_unit_test(the_offset_names_the_first_impossible_byte),
-      cmocka_unit_test(every_prefix_ends_unexpectedly),
-      cmocka_unit_test(nesting_has_a_limit),
-      cmocka_unit_test(strings_are_utf8_exactly),
-      cmocka_unit_test(control_characters_are_refused_wherever_they_stand),
-      cmocka_unit_test(nothing_behind_the_text_is_read),
-      cmocka_unit_test(reasons_say_what_is_wrong),
-  };
-  return cmocka_run_group_tests(tests, set_up, tear_down);
+  return test_run(set_up, tear_down);
 }

@@ -7,8 +7,8 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
+#include "test.h"
 #include "json/locales.h"
 #include "json/read.h"
 #include "json/scan.h"
@@ -23,9 +23,8 @@ static void expect_double(double value, const char *expected)
   buf_free(&out);
 }
 
-static void integers_are_written(void **state)
+TEST(integers_are_written)
 {
-  (void)state;
   static const int64_t values[] = {0, 1, -1, 9, 10, 99, 100, 101, 12345, -99999, 1000000, INT32_MIN, INT64_MAX, INT64_MIN};
   struct prng p;
   prng_init(&p, 1);
@@ -41,9 +40,8 @@ static void integers_are_written(void **state)
   }
 }
 
-static void doubles_have_one_form(void **state)
+TEST(doubles_have_one_form)
 {
-  (void)state;
   expect_double(0.0, "0");
   expect_double(-0.0, "0");
   expect_double(3.0, "3");
@@ -74,9 +72,8 @@ static void doubles_have_one_form(void **state)
   expect_double(DBL_MAX, "1.7976931348623157e308");
 }
 
-static void what_is_not_a_number_is_refused(void **state)
+TEST(what_is_not_a_number_is_refused)
 {
-  (void)state;
   static const double values[] = {INFINITY, -INFINITY, NAN};
   for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
     struct buf out = {0};
@@ -162,9 +159,8 @@ static void expect_round_trip(double value)
   buf_free(&out);
 }
 
-static void every_double_round_trips_in_the_fewest_digits(void **state)
+TEST(every_double_round_trips_in_the_fewest_digits)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 3);
   for (int i = 0; i < 200000; i++) {
@@ -199,9 +195,8 @@ static void every_double_round_trips_in_the_fewest_digits(void **state)
   }
 }
 
-static void short_decimals_come_back_as_they_were(void **state)
+TEST(short_decimals_come_back_as_they_were)
 {
-  (void)state;
   struct prng p;
   prng_init(&p, 4);
   for (int i = 0; i < 200000; i++) {
@@ -219,9 +214,8 @@ static void short_decimals_come_back_as_they_were(void **state)
   }
 }
 
-static void doubles_do_not_depend_on_the_locale(void **state)
+TEST(doubles_do_not_depend_on_the_locale)
 {
-  (void)state;
   if (!enter_comma_locale()) {
     print_message("skipped: no locale with a decimal comma is installed\n");
     skip();
@@ -246,9 +240,8 @@ static void expect_quoted(struct slice text, struct slice expected)
   buf_free(&out);
 }
 
-static void strings_are_escaped_no_more_than_needed(void **state)
+TEST(strings_are_escaped_no_more_than_needed)
 {
-  (void)state;
   expect_quoted(slice_of(NULL, 0), SLICE("\"\""));
   expect_quoted(SLICE("plain"), SLICE("\"plain\""));
   expect_quoted(SLICE("a/b\x7F"), SLICE("\"a/b\x7F\""));
@@ -259,9 +252,8 @@ static void strings_are_escaped_no_more_than_needed(void **state)
   expect_quoted(SLICE("12345678\n12345678\"1234567\\x"), SLICE("\"12345678\\n12345678\\\"1234567\\\\x\""));
 }
 
-static void what_is_not_utf8_is_refused_and_leaves_no_trace(void **state)
+TEST(what_is_not_utf8_is_refused_and_leaves_no_trace)
 {
-  (void)state;
   static const struct slice bad[] = {
       {"\xFF", 1},
       {"abc\x80", 4},
@@ -284,9 +276,8 @@ static void what_is_not_utf8_is_refused_and_leaves_no_trace(void **state)
   }
 }
 
-static void text_of_unknown_origin_is_repaired(void **state)
+TEST(text_of_unknown_origin_is_repaired)
 {
-  (void)state;
   struct buf out = {0};
   json_write_string_lossy(&out, SLICE("a\xFF\xC3\xA4\xE2\x82z"));
   assert_true(slice_equal(buf_slice(&out), SLICE("\"a\xEF\xBF\xBD\xC3\xA4\xEF\xBF\xBD\xEF\xBF\xBDz\"")));
@@ -294,9 +285,8 @@ static void text_of_unknown_origin_is_repaired(void **state)
 }
 
 /* Random bytes: written if and only if the scanner accepts them between quotes (where no escape is needed), and read back the same. */
-static void strings_round_trip(void **state)
+TEST(strings_round_trip)
 {
-  (void)state;
   static const char *const pieces[] = {
       "a", "bcdefgh", "\n", "\"", "\\", "\x01", "\xC3\xA4", "\xE2\x82\xAC", "\xF0\x9F\x8C\x80", "\xED\xA0\x80", "\x80"};
   struct guarded guard;
@@ -332,9 +322,8 @@ static void strings_round_trip(void **state)
   guarded_free(&guard);
 }
 
-static void members_are_separated_by_commas(void **state)
+TEST(members_are_separated_by_commas)
 {
-  (void)state;
   struct buf out = {0};
   buf_append_str(&out, "[{");
   json_add_integer(&out, "a", 17);
@@ -351,22 +340,4 @@ static void members_are_separated_by_commas(void **state)
   assert_true(slice_equal(buf_slice(&out), SLICE("[{\"a\":17,\"b\":-1,\"c\":{\"d\":true,\"e\":false},"
                                                  "\"f\":\"\\\"\xEF\xBF\xBD\",\"g\":\"{\",\"h\":null}]")));
   buf_free(&out);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(integers_are_written),
-      cmocka_unit_test(doubles_have_one_form),
-      cmocka_unit_test(what_is_not_a_number_is_refused),
-      cmocka_unit_test(every_double_round_trips_in_the_fewest_digits),
-      cmocka_unit_test(short_decimals_come_back_as_they_were),
-      cmocka_unit_test(doubles_do_not_depend_on_the_locale),
-      cmocka_unit_test(strings_are_escaped_no_more_than_needed),
-      cmocka_unit_test(what_is_not_utf8_is_refused_and_leaves_no_trace),
-      cmocka_unit_test(text_of_unknown_origin_is_repaired),
-      cmocka_unit_test(strings_round_trip),
-      cmocka_unit_test(members_are_separated_by_commas),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,11 +5,10 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
-static void test_each_number_once(void **state)
+TEST(test_each_number_once)
 {
-  (void)state;
   static bool taken[40000];
   memset(taken, 0, sizeof taken);
   struct dedup_window w = {0};
@@ -27,9 +26,8 @@ static void test_each_number_once(void **state)
   }
 }
 
-static void test_far_leaps(void **state)
+TEST(test_far_leaps)
 {
-  (void)state;
   struct dedup_window w = {0};
   assert_true(dedup_window_add(&w, 1, 5));
   assert_true(dedup_window_add(&w, 1, INT64_MAX - 3));
@@ -41,9 +39,8 @@ static void test_far_leaps(void **state)
   assert_false(dedup_window_add(&w, 1, INT64_MAX - WINDOW_NUMBERS));
 }
 
-static void test_starts(void **state)
+TEST(test_starts)
 {
-  (void)state;
   struct dedup_window w = {0};
   assert_true(dedup_window_add(&w, 1, 9));
   assert_true(dedup_window_add(&w, 2, 9));
@@ -51,14 +48,4 @@ static void test_starts(void **state)
   assert_true(dedup_window_add(&w, 3, 9));
   assert_false(dedup_window_add(&w, 2, 10));
   assert_false(dedup_window_add(&w, 3, 9));
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_each_number_once),
-      cmocka_unit_test(test_far_leaps),
-      cmocka_unit_test(test_starts),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,16 +3,15 @@
 
 #include <stdio.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 static struct slice client(char *name, size_t size, int i)
 {
   return slice_of(name, (size_t)snprintf(name, size, "c%d", i));
 }
 
-static void test_members_and_services(void **state)
+TEST(test_members_and_services)
 {
-  (void)state;
   struct endpoints p;
   endpoints_init(&p, 4);
   assert_int_equal(endpoints_find(&p, SLICE("lin-kv"))->kind, ENDPOINT_SERVICE);
@@ -30,9 +29,8 @@ static void test_members_and_services(void **state)
   endpoints_free(&p);
 }
 
-static void test_the_client_silent_for_longest_is_forgotten(void **state)
+TEST(test_the_client_silent_for_longest_is_forgotten)
 {
-  (void)state;
   struct endpoints p;
   char name[16];
   endpoints_init(&p, 3);
@@ -57,9 +55,8 @@ static void test_the_client_silent_for_longest_is_forgotten(void **state)
 }
 
 /* Thousands of members and clients: the table grows, clients go in the order in which they were heard from, members stay where they are. */
-static void test_many(void **state)
+TEST(test_many)
 {
-  (void)state;
   enum {
     MEMBERS = 1500,
     CLIENTS = 5000,
@@ -105,9 +102,8 @@ static void test_many(void **state)
   endpoints_free(&p);
 }
 
-static void test_a_name_may_be_as_long_as_allowed(void **state)
+TEST(test_a_name_may_be_as_long_as_allowed)
 {
-  (void)state;
   char name[255];
   struct endpoints p;
   endpoints_init(&p, 4);
@@ -120,15 +116,4 @@ static void test_a_name_may_be_as_long_as_allowed(void **state)
   assert_ptr_equal(endpoints_find(&p, slice_of(name, sizeof name)), p.members[2]);
   assert_null(endpoints_find(&p, slice_of(name, sizeof name - 1)));
   endpoints_free(&p);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_members_and_services),
-      cmocka_unit_test(test_the_client_silent_for_longest_is_forgotten),
-      cmocka_unit_test(test_many),
-      cmocka_unit_test(test_a_name_may_be_as_long_as_allowed),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

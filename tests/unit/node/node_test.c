@@ -4,9 +4,9 @@
 
 #include "base/buf.h"
 #include "base/error.h"
-#include "cmocka_all.h"
 #include "node/node.h"
 #include "string_world.h"
+#include "test.h"
 
 struct world {
   struct node *node;
@@ -119,7 +119,7 @@ static void init(struct world *w)
   expect_out(w, INIT_OK);
 }
 
-static void test_init_once(void **state)
+TEST_IN(setup, teardown, test_init_once)
 {
   struct world *w = *state;
   receive(w, "{\"src\":\"c1\",\"dest\":\"n0\",\"body\":{\"type\":\"x\",\"msg_id\":1}}");
@@ -133,7 +133,7 @@ static void test_init_once(void **state)
                 "another id\",\"in_reply_to\":2}}\n");
 }
 
-static void test_ids_are_carried_exactly(void **state)
+TEST_IN(setup, teardown, test_ids_are_carried_exactly)
 {
   struct world *w = *state;
   init(w);
@@ -143,7 +143,7 @@ static void test_ids_are_carried_exactly(void **state)
   expect_out(w, "{\"src\":\"n0\",\"dest\":\"c1\",\"body\":{\"type\":\"ok\",\"in_reply_to\":18446744073709551616}}\n");
 }
 
-static void test_what_cannot_be_read_is_skipped(void **state)
+TEST_IN(setup, teardown, test_what_cannot_be_read_is_skipped)
 {
   static const char *const lines[] = {
       "garbage",
@@ -168,7 +168,7 @@ static void test_what_cannot_be_read_is_skipped(void **state)
   expect_out(w, "");
 }
 
-static void test_late_answers_are_dropped(void **state)
+TEST_IN(setup, teardown, test_late_answers_are_dropped)
 {
   struct world *w = *state;
   init(w);
@@ -194,7 +194,7 @@ static uint64_t call(struct world *w, const char *dest)
   return node_line_rpc(w->node, NODE_S_NS, w);
 }
 
-static void test_rpc(void **state)
+TEST_IN(setup, teardown, test_rpc)
 {
   struct world *w = *state;
   char line[200];
@@ -224,7 +224,7 @@ static void test_rpc(void **state)
   assert_int_equal(node_state(w->node), NODE_STOPPED);
 }
 
-static void test_held_lines_leave_after_a_second(void **state)
+TEST_IN(setup, teardown, test_held_lines_leave_after_a_second)
 {
   struct world *w = *state;
   init(w);
@@ -238,7 +238,7 @@ static void test_held_lines_leave_after_a_second(void **state)
   assert_int_equal(w->status, 1); /* its timeout counts from now */
 }
 
-static void test_requests_wait_for_on_init(void **state)
+TEST_IN(setup, teardown, test_requests_wait_for_on_init)
 {
   struct world *w = *state;
   w->pending = true;
@@ -260,7 +260,7 @@ static void receive_numbered(struct world *w, long long start, int number)
   receive(w, line);
 }
 
-static void test_a_forwarded_request_is_handled_once(void **state)
+TEST_IN(setup, teardown, test_a_forwarded_request_is_handled_once)
 {
   struct world *w = *state;
   init(w);
@@ -280,7 +280,7 @@ static void test_a_forwarded_request_is_handled_once(void **state)
   assert_int_equal(w->messages, before + 4);
 }
 
-static void test_forwarded_requests_are_answered_to_the_client(void **state)
+TEST_IN(setup, teardown, test_forwarded_requests_are_answered_to_the_client)
 {
   struct world *w = *state;
   init(w);
@@ -292,20 +292,4 @@ static void test_forwarded_requests_are_answered_to_the_client(void **state)
   expect_out(w, ""); /* too old */
   receive(w, "{\"src\":\"n1\",\"dest\":\"n0\",\"body\":{\"type\":\"vortex.forward\",\"age_us\":\"x\",\"client\":\"c5\",\"hops\":1}}");
   expect_log(w, "age_us is not an integer");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_init_once, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_ids_are_carried_exactly, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_what_cannot_be_read_is_skipped, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_late_answers_are_dropped, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_rpc, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_held_lines_leave_after_a_second, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_requests_wait_for_on_init, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_forwarded_requests_are_answered_to_the_client, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_forwarded_request_is_handled_once, setup, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

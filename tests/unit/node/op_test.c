@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "base/error.h"
-#include "cmocka_all.h"
 #include "node/internal.h"
 #include "string_world.h"
+#include "test.h"
 
 /* The service's timers, by the letter they write. */
 struct world {
@@ -68,7 +68,7 @@ static void expect_fired(struct world *w, const char *letters)
   buf_clear(&w->fired);
 }
 
-static void test_order(void **state)
+TEST_IN(setup, teardown, test_order)
 {
   struct world *w = *state;
   uint64_t now = w->env.now;
@@ -83,7 +83,7 @@ static void test_order(void **state)
   expect_fired(w, "e");
 }
 
-static void test_one_that_is_always_due_starves_nobody(void **state)
+TEST_IN(setup, teardown, test_one_that_is_always_due_starves_nobody)
 {
   struct world *w = *state;
   uint64_t now = w->env.now;
@@ -99,13 +99,4 @@ static void test_one_that_is_always_due_starves_nobody(void **state)
   w->stubborn = false;
   expect_fired(w, "a");
   expect_fired(w, "");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_order, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_one_that_is_always_due_starves_nobody, setup, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

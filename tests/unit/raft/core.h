@@ -10,9 +10,9 @@
 #define VORTEX_TESTS_RAFT_CORE_H
 
 #include "base/error.h"
-#include "cmocka_all.h"
 #include "raft/raft.h"
 #include "raft/safety.h"
+#include "test.h"
 
 enum {
   CORE_TEXT_MAX = 16,
@@ -113,6 +113,17 @@ void core_start_given(struct core *c, const struct core_given *given);
 #define TERMS(...) .terms = (const uint64_t[]){__VA_ARGS__}, .count = sizeof((const uint64_t[]){__VA_ARGS__}) / sizeof(uint64_t)
 
 void core_stop(struct core *c);
+
+/* A test of one core, `c`. The body starts it; it is stopped afterwards. */
+#define CORE_TEST(name)                                                                                                                    \
+  static void name##_body(struct core *c);                                                                                                 \
+  TEST(name)                                                                                                                               \
+  {                                                                                                                                        \
+    struct core c;                                                                                                                         \
+    name##_body(&c);                                                                                                                       \
+    core_stop(&c);                                                                                                                         \
+  }                                                                                                                                        \
+  static void name##_body(struct core *c)
 
 /* Ends the process; what is not durable is lost. */
 void core_crash(struct core *c);

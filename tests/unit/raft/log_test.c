@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "raft/internal.h"
+#include "test.h"
 
 static void start(struct raft_log *log)
 {
@@ -49,9 +49,8 @@ static uint64_t voter_at(const struct raft_log *log, uint64_t index)
 
 /* (1, term 1) is written, superseded by (1, term 2) before that is reported, which must not count for the new entry; nor must the report
  * of the truncation's predecessor when the entry's place is taken a third time. */
-static void late_report_counts_for_nothing_that_was_superseded(void **state)
+TEST(late_report_counts_for_nothing_that_was_superseded)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   append_of(&log, 1, 8, 3);
@@ -74,9 +73,8 @@ static void late_report_counts_for_nothing_that_was_superseded(void **state)
   raft_log_close(&log);
 }
 
-static void truncation_takes_back_what_was_durable(void **state)
+TEST(truncation_takes_back_what_was_durable)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   append_of(&log, 1, 8, 9);
@@ -94,9 +92,8 @@ static void truncation_takes_back_what_was_durable(void **state)
 }
 
 /* Each entry is durable with the append that brought it, and not before; reports may leave some out. */
-static void sequences_cover_what_they_brought(void **state)
+TEST(sequences_cover_what_they_brought)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   for (uint64_t i = 1; i <= 40; i++) {
@@ -116,9 +113,8 @@ static void sequences_cover_what_they_brought(void **state)
 }
 
 /* An append without entries (a vote) comes between: it makes durable what came before. */
-static void appends_without_entries_count_as_well(void **state)
+TEST(appends_without_entries_count_as_well)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   append_of(&log, 1, 1, 3);
@@ -133,9 +129,8 @@ static void appends_without_entries_count_as_well(void **state)
   raft_log_close(&log);
 }
 
-static void snapshot_takes_the_place_of_what_is_under_way(void **state)
+TEST(snapshot_takes_the_place_of_what_is_under_way)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   append_of(&log, 1, 8, 30);
@@ -154,9 +149,8 @@ static void snapshot_takes_the_place_of_what_is_under_way(void **state)
 
 /* ---- terms and sizes ---- */
 
-static void runs_of_terms_are_found(void **state)
+TEST(runs_of_terms_are_found)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   static const uint64_t terms[] = {1, 1, 2, 4, 4, 4, 7, 9};
@@ -183,9 +177,8 @@ static void runs_of_terms_are_found(void **state)
 }
 
 /* Paper 5.3, end: a whole term is skipped at a time. */
-static void place_where_logs_agree_skips_terms(void **state)
+TEST(place_where_logs_agree_skips_terms)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   static const uint64_t terms[] = {1, 1, 1, 3, 3, 6, 6, 6};
@@ -207,9 +200,8 @@ static void place_where_logs_agree_skips_terms(void **state)
   raft_log_close(&log);
 }
 
-static void messages_are_cut_by_bytes_and_by_count(void **state)
+TEST(messages_are_cut_by_bytes_and_by_count)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   append_of(&log, 1, 100, 10);
@@ -229,9 +221,8 @@ static void messages_are_cut_by_bytes_and_by_count(void **state)
 
 /* ---- configurations ---- */
 
-static void configurations_follow_the_log(void **state)
+TEST(configurations_follow_the_log)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   append_of(&log, 1, 1, 2);
@@ -257,9 +248,8 @@ static void configurations_follow_the_log(void **state)
   raft_log_close(&log);
 }
 
-static void snapshot_keeps_the_effective_configuration(void **state)
+TEST(snapshot_keeps_the_effective_configuration)
 {
-  (void)state;
   struct raft_log log;
   start(&log);
   for (uint64_t i = 1; i <= 12; i++) {
@@ -286,9 +276,8 @@ static void snapshot_keeps_the_effective_configuration(void **state)
 
 /* ---- recovery ---- */
 
-static void recovery_keeps_a_tail_behind_the_snapshot(void **state)
+TEST(recovery_keeps_a_tail_behind_the_snapshot)
 {
-  (void)state;
   struct raft_configuration c = {0};
   raft_configuration_set(&c, 4, RAFT_VOTER);
   struct raft_entry entries[6] = {
@@ -368,9 +357,8 @@ static void append_random(struct raft_log *log, struct plain *p, struct prng *pr
   p->last += count;
 }
 
-static void log_is_what_was_done_to_it(void **state)
+TEST(log_is_what_was_done_to_it)
 {
-  (void)state;
   static struct plain p;
   for (uint64_t seed = 0; seed < 40; seed++) {
     struct prng prng;
@@ -398,23 +386,4 @@ static void log_is_what_was_done_to_it(void **state)
     }
     raft_log_close(&log);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(late_report_counts_for_nothing_that_was_superseded),
-      cmocka_unit_test(truncation_takes_back_what_was_durable),
-      cmocka_unit_test(sequences_cover_what_they_brought),
-      cmocka_unit_test(appends_without_entries_count_as_well),
-      cmocka_unit_test(snapshot_takes_the_place_of_what_is_under_way),
-      cmocka_unit_test(runs_of_terms_are_found),
-      cmocka_unit_test(place_where_logs_agree_skips_terms),
-      cmocka_unit_test(messages_are_cut_by_bytes_and_by_count),
-      cmocka_unit_test(configurations_follow_the_log),
-      cmocka_unit_test(snapshot_keeps_the_effective_configuration),
-      cmocka_unit_test(recovery_keeps_a_tail_behind_the_snapshot),
-      cmocka_unit_test(log_is_what_was_done_to_it),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,61 +37,50 @@ static void give_log(struct core *c)
 
 /* ---- what it does not do ---- */
 
-static void it_refuses_votes_and_pre_votes(void **state)
+CORE_TEST(it_refuses_votes_and_pre_votes)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  core_ask_of(&c, .from = 2, .term = 6, .last_index = 9, .last_term = 5, .pre = true);
-  assert_false(core_must_send(&c, RAFT_VOTE_RESPONSE, 2)->vote.granted);
-  core_clear(&c);
-  core_ask_of(&c, .from = 2, .term = 6, .last_index = 9, .last_term = 5);
-  assert_false(core_must_send(&c, RAFT_VOTE_RESPONSE, 2)->vote.granted);
-  assert_int_equal(core_status(&c).vote, 0);
-  core_stop(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  core_ask_of(c, .from = 2, .term = 6, .last_index = 9, .last_term = 5, .pre = true);
+  assert_false(core_must_send(c, RAFT_VOTE_RESPONSE, 2)->vote.granted);
+  core_clear(c);
+  core_ask_of(c, .from = 2, .term = 6, .last_index = 9, .last_term = 5);
+  assert_false(core_must_send(c, RAFT_VOTE_RESPONSE, 2)->vote.granted);
+  assert_int_equal(core_status(c).vote, 0);
 }
 
-static void it_does_not_campaign(void **state)
+CORE_TEST(it_does_not_campaign)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  give_log(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  give_log(c);
   struct raft_message now = {.type = RAFT_TIMEOUT_NOW, .from = 2, .to = 1, .term = 5};
-  core_receive(&c, &now);
+  core_receive(c, &now);
   for (int i = 0; i < 50; i++) {
-    assert_int_equal(raft_role(c.r), RAFT_FOLLOWER);
-    core_deadline(&c);
+    assert_int_equal(raft_role(c->r), RAFT_FOLLOWER);
+    core_deadline(c);
   }
-  assert_null(core_sent(&c, RAFT_REQUEST_VOTE, 0));
-  core_stop(&c);
+  assert_null(core_sent(c, RAFT_REQUEST_VOTE, 0));
 }
 
 /* ---- what it takes ---- */
 
-static void it_takes_entries_and_says_that_it_is_lost(void **state)
+CORE_TEST(it_takes_entries_and_says_that_it_is_lost)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  give_log(&c);
-  const struct raft_message *m = core_must_send(&c, RAFT_APPEND_RESPONSE, 2);
+  start_lost(c, voters_of(1, 2, 3));
+  give_log(c);
+  const struct raft_message *m = core_must_send(c, RAFT_APPEND_RESPONSE, 2);
   assert_false(m->appended.rejected);
   assert_int_equal(m->appended.match, 2);
   assert_true(m->appended.lost);
-  assert_int_equal(core_status(&c).commit, 2);
-  tell(&c, 2, 5, 2);
-  core_append_of(&c, .from = 2, .term = 5, .prev_index = 2, .prev_term = 5, .commit = 2);
-  assert_false(core_must_send(&c, RAFT_APPEND_RESPONSE, 2)->appended.lost);
-  core_stop(&c);
+  assert_int_equal(core_status(c).commit, 2);
+  tell(c, 2, 5, 2);
+  core_append_of(c, .from = 2, .term = 5, .prev_index = 2, .prev_term = 5, .commit = 2);
+  assert_false(core_must_send(c, RAFT_APPEND_RESPONSE, 2)->appended.lost);
 }
 
-static void it_takes_a_snapshot_and_says_that_it_is_lost(void **state)
+CORE_TEST(it_takes_a_snapshot_and_says_that_it_is_lost)
 {
-  (void)state;
-  struct core c;
   struct raft_configuration members = voters_of(1, 2, 3);
-  start_lost(&c, members);
+  start_lost(c, members);
   struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT, .from = 2, .to = 1, .term = 5};
   m.install.session = 502;
   m.install.index = 4;
@@ -99,16 +88,15 @@ static void it_takes_a_snapshot_and_says_that_it_is_lost(void **state)
   m.install.size = 10;
   m.install.length = 10;
   m.install.configuration = &members;
-  core_receive(&c, &m);
-  assert_true(core_must_send(&c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.lost);
-  c.mark = (struct core_unit){.snapshot_size = 10, .configuration = core_keep(&members)};
-  core_install(&c, 4, true);
-  assert_true(core_must_send(&c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.done);
-  assert_true(core_must_send(&c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.lost);
-  tell(&c, 2, 5, 4);
-  core_append_of(&c, .from = 2, .term = 5, .prev_index = 4, .prev_term = 5, .commit = 4, .session = 502);
-  assert_false(is_lost(&c));
-  core_stop(&c);
+  core_receive(c, &m);
+  assert_true(core_must_send(c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.lost);
+  c->mark = (struct core_unit){.snapshot_size = 10, .configuration = core_keep(&members)};
+  core_install(c, 4, true);
+  assert_true(core_must_send(c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.done);
+  assert_true(core_must_send(c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.lost);
+  tell(c, 2, 5, 4);
+  core_append_of(c, .from = 2, .term = 5, .prev_index = 4, .prev_term = 5, .commit = 4, .session = 502);
+  assert_false(is_lost(c));
 }
 
 /* ---- what its word counts for ---- */
@@ -122,104 +110,86 @@ static void start_leader(struct core *c)
   c->loser = 2;
 }
 
-static void what_it_holds_commits_nothing_before_it_is_whole(void **state)
+CORE_TEST(what_it_holds_commits_nothing_before_it_is_whole)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c);
-  core_propose(&c, "a");
-  core_oblige(&c, 2);
-  assert_true(core_peer(&c, 2).lost);
-  assert_int_equal(core_peer(&c, 2).match, 2);
-  assert_int_equal(core_status(&c).commit, 1);
-  core_time(&c, HEARTBEAT);
-  c.loser = 0;
-  core_oblige(&c, 2); /* nothing that it did not have */
-  assert_false(core_peer(&c, 2).lost);
-  assert_int_equal(core_status(&c).commit, 2);
-  core_stop(&c);
+  start_leader(c);
+  core_propose(c, "a");
+  core_oblige(c, 2);
+  assert_true(core_peer(c, 2).lost);
+  assert_int_equal(core_peer(c, 2).match, 2);
+  assert_int_equal(core_status(c).commit, 1);
+  core_time(c, HEARTBEAT);
+  c->loser = 0;
+  core_oblige(c, 2); /* nothing that it did not have */
+  assert_false(core_peer(c, 2).lost);
+  assert_int_equal(core_status(c).commit, 2);
 }
 
-static void its_answers_do_not_keep_a_leader(void **state)
+CORE_TEST(its_answers_do_not_keep_a_leader)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c);
-  for (int i = 0; i < 20 && raft_role(c.r) == RAFT_LEADER; i++) {
-    core_time(&c, HEARTBEAT);
-    core_oblige(&c, 2);
+  start_leader(c);
+  for (int i = 0; i < 20 && raft_role(c->r) == RAFT_LEADER; i++) {
+    core_time(c, HEARTBEAT);
+    core_oblige(c, 2);
   }
-  assert_int_equal(raft_role(c.r), RAFT_FOLLOWER);
-  core_stop(&c);
+  assert_int_equal(raft_role(c->r), RAFT_FOLLOWER);
 }
 
 /* And the read that waited is answered once it is whole, though there is no other to answer for it. */
-static void its_answers_confirm_no_read_before_it_is_whole(void **state)
+CORE_TEST(its_answers_confirm_no_read_before_it_is_whole)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c);
-  uint64_t context = core_read(&c);
-  core_oblige(&c, 2);
-  assert_int_equal(c.u.read.through, 0);
-  core_time(&c, HEARTBEAT);
-  c.loser = 0;
-  core_oblige(&c, 2);
-  assert_int_equal(c.u.read.through, context);
-  core_stop(&c);
+  start_leader(c);
+  uint64_t context = core_read(c);
+  core_oblige(c, 2);
+  assert_int_equal(c->u.read.through, 0);
+  core_time(c, HEARTBEAT);
+  c->loser = 0;
+  core_oblige(c, 2);
+  assert_int_equal(c->u.read.through, context);
 }
 
-static void it_is_not_made_the_leader(void **state)
+CORE_TEST(it_is_not_made_the_leader)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c);
-  core_propose(&c, "a");
-  core_oblige(&c, 2); /* it has more than 3 */
-  assert_int_equal(core_transfer(&c, 2), ERROR_BUSY);
-  assert_int_equal(core_transfer(&c, 0), 0);
-  assert_int_equal(core_status(&c).transferee, 3);
-  core_stop(&c);
+  start_leader(c);
+  core_propose(c, "a");
+  core_oblige(c, 2); /* it has more than 3 */
+  assert_int_equal(core_transfer(c, 2), ERROR_BUSY);
+  assert_int_equal(core_transfer(c, 0), 0);
+  assert_int_equal(core_status(c).transferee, 3);
 }
 
 /* Members that could not commit anything, since most of them have lost their logs, would never get them back. */
-static void it_is_not_needed_for_a_majority(void **state)
+CORE_TEST(it_is_not_needed_for_a_majority)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c);
-  core_propose(&c, "a");
-  core_oblige(&c, 2);
+  start_leader(c);
+  core_propose(c, "a");
+  core_oblige(c, 2);
   struct raft_configuration few = voters_of(1, 2);
-  assert_int_equal(core_change(&c, &few), ERROR_BUSY);
+  assert_int_equal(core_change(c, &few), ERROR_BUSY);
   few = voters_of(1, 3);
-  assert_int_equal(core_change(&c, &few), 0);
-  core_stop(&c);
+  assert_int_equal(core_change(c, &few), 0);
 }
 
 /* ---- asking ---- */
 
-static void it_asks_its_leader_until_that_answers(void **state)
+CORE_TEST(it_asks_its_leader_until_that_answers)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  core_deadline(&c);
-  assert_null(core_sent(&c, RAFT_REJOIN, 0));
-  give_log(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  core_deadline(c);
+  assert_null(core_sent(c, RAFT_REJOIN, 0));
+  give_log(c);
   for (int i = 0; i < 3; i++) {
-    core_clear(&c);
-    core_deadline(&c);
-    assert_int_equal(core_sent_count(&c, RAFT_REJOIN, 2), 1);
+    core_clear(c);
+    core_deadline(c);
+    assert_int_equal(core_sent_count(c, RAFT_REJOIN, 2), 1);
   }
-  tell(&c, 2, 5, 9);
-  core_clear(&c);
-  core_deadline(&c);
-  assert_null(core_sent(&c, RAFT_REJOIN, 0));
-  core_append_of(&c, .from = 3, .term = 6, .prev_index = 2, .prev_term = 5, .commit = 2); /* it may never have the other's entry 9 */
-  core_deadline(&c);
-  assert_int_equal(core_sent_count(&c, RAFT_REJOIN, 3), 1);
-  core_stop(&c);
+  tell(c, 2, 5, 9);
+  core_clear(c);
+  core_deadline(c);
+  assert_null(core_sent(c, RAFT_REJOIN, 0));
+  core_append_of(c, .from = 3, .term = 6, .prev_index = 2, .prev_term = 5, .commit = 2); /* it may never have the other's entry 9 */
+  core_deadline(c);
+  assert_int_equal(core_sent_count(c, RAFT_REJOIN, 3), 1);
 }
 
 static struct raft_message asked_by(uint64_t id, uint64_t term, uint64_t incarnation)
@@ -227,179 +197,134 @@ static struct raft_message asked_by(uint64_t id, uint64_t term, uint64_t incarna
   return (struct raft_message){.type = RAFT_REJOIN, .from = id, .to = 1, .term = term, .rejoin = {.incarnation = incarnation}};
 }
 
-static void a_leader_appends_a_no_op_for_it_once(void **state)
+CORE_TEST(a_leader_appends_a_no_op_for_it_once)
 {
-  (void)state;
-  struct core c;
-  core_start_of(&c, 1, 1, 2, 3);
-  core_lead(&c);
-  uint64_t last = core_status(&c).last_index;
+  core_start_of(c, 1, 1, 2, 3);
+  core_lead(c);
+  uint64_t last = core_status(c).last_index;
   for (int i = 0; i < 3; i++) {
-    struct raft_message m = asked_by(2, raft_term(c.r), 77);
-    core_clear(&c);
-    core_receive(&c, &m);
-    const struct raft_message *reply = core_must_send(&c, RAFT_REJOIN_RESPONSE, 2);
+    struct raft_message m = asked_by(2, raft_term(c->r), 77);
+    core_clear(c);
+    core_receive(c, &m);
+    const struct raft_message *reply = core_must_send(c, RAFT_REJOIN_RESPONSE, 2);
     assert_int_equal(reply->rejoin_response.incarnation, 77);
     assert_int_equal(reply->rejoin_response.index, last + 1);
-    assert_int_equal(core_status(&c).last_index, last + 1);
+    assert_int_equal(core_status(c).last_index, last + 1);
   }
-  struct raft_message again = asked_by(2, raft_term(c.r), 78); /* it may have lost its log once more */
-  core_receive(&c, &again);
-  assert_int_equal(core_must_send(&c, RAFT_REJOIN_RESPONSE, 2)->rejoin_response.index, last + 2);
-  core_stop(&c);
+  struct raft_message again = asked_by(2, raft_term(c->r), 78); /* it may have lost its log once more */
+  core_receive(c, &again);
+  assert_int_equal(core_must_send(c, RAFT_REJOIN_RESPONSE, 2)->rejoin_response.index, last + 2);
 }
 
-static void others_do_not_answer(void **state)
+CORE_TEST(others_do_not_answer)
 {
-  (void)state;
-  struct core c;
-  core_start_of(&c, 1, 1, 2, 3);
-  core_append_of(&c, .from = 3, .term = 5, .prev_index = 0, .prev_term = 0);
+  core_start_of(c, 1, 1, 2, 3);
+  core_append_of(c, .from = 3, .term = 5, .prev_index = 0, .prev_term = 0);
   struct raft_message m = asked_by(2, 5, 77);
-  core_receive(&c, &m);
-  assert_null(core_sent(&c, RAFT_REJOIN_RESPONSE, 0));
-  core_stop(&c);
+  core_receive(c, &m);
+  assert_null(core_sent(c, RAFT_REJOIN_RESPONSE, 0));
+  core_stop(c);
 
-  core_start_of(&c, 1, 1, 2, 3);
-  core_lead(&c);
-  uint64_t last = core_status(&c).last_index;
-  m = asked_by(9, raft_term(c.r), 77); /* a stranger */
-  core_receive(&c, &m);
-  assert_null(core_sent(&c, RAFT_REJOIN_RESPONSE, 0));
-  core_capacity(&c, true);
-  m = asked_by(2, raft_term(c.r), 77);
-  core_receive(&c, &m);
-  assert_null(core_sent(&c, RAFT_REJOIN_RESPONSE, 0));
-  assert_int_equal(core_status(&c).last_index, last);
-  core_stop(&c);
+  core_start_of(c, 1, 1, 2, 3);
+  core_lead(c);
+  uint64_t last = core_status(c).last_index;
+  m = asked_by(9, raft_term(c->r), 77); /* a stranger */
+  core_receive(c, &m);
+  assert_null(core_sent(c, RAFT_REJOIN_RESPONSE, 0));
+  core_capacity(c, true);
+  m = asked_by(2, raft_term(c->r), 77);
+  core_receive(c, &m);
+  assert_null(core_sent(c, RAFT_REJOIN_RESPONSE, 0));
+  assert_int_equal(core_status(c).last_index, last);
 }
 
 /* ---- when it is whole ---- */
 
-static void once_the_no_op_is_committed_it_votes_and_campaigns(void **state)
+CORE_TEST(once_the_no_op_is_committed_it_votes_and_campaigns)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  give_log(&c);
-  tell(&c, 2, 5, 3);
-  assert_true(is_lost(&c));
-  core_append_of(&c, .from = 2, .term = 5, .prev_index = 2, .prev_term = 5, .commit = 2, TERMS(5));
-  assert_true(is_lost(&c)); /* it is there, and not committed */
-  core_append_of(&c, .from = 2, .term = 5, .prev_index = 3, .prev_term = 5, .commit = 3);
-  assert_false(is_lost(&c));
-  core_time(&c, TIMEOUT);
-  core_ask_of(&c, .from = 3, .term = 6, .last_index = 3, .last_term = 5, .pre = true);
-  assert_true(core_must_send(&c, RAFT_VOTE_RESPONSE, 3)->vote.granted);
-  core_clear(&c);
-  core_ask_of(&c, .from = 3, .term = 6, .last_index = 3, .last_term = 5);
-  assert_true(core_must_send(&c, RAFT_VOTE_RESPONSE, 3)->vote.granted);
-  core_elect(&c);
-  core_stop(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  give_log(c);
+  tell(c, 2, 5, 3);
+  assert_true(is_lost(c));
+  core_append_of(c, .from = 2, .term = 5, .prev_index = 2, .prev_term = 5, .commit = 2, TERMS(5));
+  assert_true(is_lost(c)); /* it is there, and not committed */
+  core_append_of(c, .from = 2, .term = 5, .prev_index = 3, .prev_term = 5, .commit = 3);
+  assert_false(is_lost(c));
+  core_time(c, TIMEOUT);
+  core_ask_of(c, .from = 3, .term = 6, .last_index = 3, .last_term = 5, .pre = true);
+  assert_true(core_must_send(c, RAFT_VOTE_RESPONSE, 3)->vote.granted);
+  core_clear(c);
+  core_ask_of(c, .from = 3, .term = 6, .last_index = 3, .last_term = 5);
+  assert_true(core_must_send(c, RAFT_VOTE_RESPONSE, 3)->vote.granted);
+  core_elect(c);
 }
 
 /* Another leader may have put something else in its place. */
-static void an_answer_counts_in_its_term(void **state)
+CORE_TEST(an_answer_counts_in_its_term)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  give_log(&c);
-  tell(&c, 2, 5, 3);
-  core_append_of(&c, .from = 3, .term = 6, .prev_index = 2, .prev_term = 5, .commit = 3, TERMS(6));
-  assert_true(is_lost(&c));
-  tell(&c, 3, 6, 4);
-  core_append_of(&c, .from = 3, .term = 6, .prev_index = 3, .prev_term = 6, .commit = 4, TERMS(6));
-  assert_false(is_lost(&c));
-  core_stop(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  give_log(c);
+  tell(c, 2, 5, 3);
+  core_append_of(c, .from = 3, .term = 6, .prev_index = 2, .prev_term = 5, .commit = 3, TERMS(6));
+  assert_true(is_lost(c));
+  tell(c, 3, 6, 4);
+  core_append_of(c, .from = 3, .term = 6, .prev_index = 3, .prev_term = 6, .commit = 4, TERMS(6));
+  assert_false(is_lost(c));
 }
 
-static void entry_and_term_have_to_be_durable(void **state)
+CORE_TEST(entry_and_term_have_to_be_durable)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  core_append_of(&c, .from = 2, .term = 5, .prev_index = 0, .prev_term = 0); /* the term is, from here on */
-  c.auto_persist = false;
-  give_log(&c);
-  tell(&c, 2, 5, 2);
-  assert_true(is_lost(&c));
-  core_persist(&c);
-  assert_false(is_lost(&c));
-  core_stop(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  core_append_of(c, .from = 2, .term = 5, .prev_index = 0, .prev_term = 0); /* the term is, from here on */
+  c->auto_persist = false;
+  give_log(c);
+  tell(c, 2, 5, 2);
+  assert_true(is_lost(c));
+  core_persist(c);
+  assert_false(is_lost(c));
+  core_stop(c);
 
-  start_lost(&c, voters_of(1, 2, 3));
-  give_log(&c);
-  c.auto_persist = false;
-  core_append_of(&c, .from = 3, .term = 6, .prev_index = 2, .prev_term = 5, .commit = 2);
-  tell(&c, 3, 6, 2);
-  assert_true(is_lost(&c));
-  core_persist(&c);
-  assert_false(is_lost(&c));
-  core_stop(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  give_log(c);
+  c->auto_persist = false;
+  core_append_of(c, .from = 3, .term = 6, .prev_index = 2, .prev_term = 5, .commit = 2);
+  tell(c, 3, 6, 2);
+  assert_true(is_lost(c));
+  core_persist(c);
+  assert_false(is_lost(c));
 }
 
-static void a_restart_while_it_is_lost_begins_anew(void **state)
+CORE_TEST(a_restart_while_it_is_lost_begins_anew)
 {
-  (void)state;
-  struct core c;
-  start_lost(&c, voters_of(1, 2, 3));
-  give_log(&c);
-  core_deadline(&c);
-  struct raft_message late = answer(&c, 2, 5, 2);
-  core_crash(&c);
-  core_restart(&c);
-  assert_true(is_lost(&c));
-  assert_int_equal(core_status(&c).last_index, 2);
-  give_log(&c);
-  core_receive(&c, &late);
-  assert_true(is_lost(&c));
-  tell(&c, 2, 5, 2);
-  assert_false(is_lost(&c));
-  core_stop(&c);
+  start_lost(c, voters_of(1, 2, 3));
+  give_log(c);
+  core_deadline(c);
+  struct raft_message late = answer(c, 2, 5, 2);
+  core_crash(c);
+  core_restart(c);
+  assert_true(is_lost(c));
+  assert_int_equal(core_status(c).last_index, 2);
+  give_log(c);
+  core_receive(c, &late);
+  assert_true(is_lost(c));
+  tell(c, 2, 5, 2);
+  assert_false(is_lost(c));
 }
 
 /* ---- candidates that have lost theirs ---- */
 
 /* It may stand in a term in which it has stood before, and does not know it. Who voted for it then may have voted for another since. */
-static void votes_for_an_earlier_life_do_not_count(void **state)
+CORE_TEST(votes_for_an_earlier_life_do_not_count)
 {
-  (void)state;
-  struct core c;
-  core_start_given(&c, &(struct core_given){.config = {.id = 1, .incarnation = 7}, .configuration = voters_of(1, 2, 3)});
-  core_deadline(&c);
-  core_vote(&c, 2, 1, true, true);
-  assert_int_equal(raft_role(c.r), RAFT_CANDIDATE);
-  assert_int_equal(core_must_send(&c, RAFT_REQUEST_VOTE, 2)->request_vote.incarnation, 7);
+  core_start_given(c, &(struct core_given){.config = {.id = 1, .incarnation = 7}, .configuration = voters_of(1, 2, 3)});
+  core_deadline(c);
+  core_vote(c, 2, 1, true, true);
+  assert_int_equal(raft_role(c->r), RAFT_CANDIDATE);
+  assert_int_equal(core_must_send(c, RAFT_REQUEST_VOTE, 2)->request_vote.incarnation, 7);
   struct raft_message old = {.type = RAFT_VOTE_RESPONSE, .from = 2, .to = 1, .term = 1, .vote = {.incarnation = 6, .granted = true}};
-  core_receive(&c, &old);
-  assert_int_equal(raft_role(c.r), RAFT_CANDIDATE);
+  core_receive(c, &old);
+  assert_int_equal(raft_role(c->r), RAFT_CANDIDATE);
   old.vote.incarnation = 7;
-  core_receive(&c, &old);
-  assert_int_equal(raft_role(c.r), RAFT_LEADER);
-  core_stop(&c);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(it_refuses_votes_and_pre_votes),
-      cmocka_unit_test(it_does_not_campaign),
-      cmocka_unit_test(it_takes_entries_and_says_that_it_is_lost),
-      cmocka_unit_test(it_takes_a_snapshot_and_says_that_it_is_lost),
-      cmocka_unit_test(what_it_holds_commits_nothing_before_it_is_whole),
-      cmocka_unit_test(its_answers_do_not_keep_a_leader),
-      cmocka_unit_test(its_answers_confirm_no_read_before_it_is_whole),
-      cmocka_unit_test(it_is_not_made_the_leader),
-      cmocka_unit_test(it_is_not_needed_for_a_majority),
-      cmocka_unit_test(it_asks_its_leader_until_that_answers),
-      cmocka_unit_test(a_leader_appends_a_no_op_for_it_once),
-      cmocka_unit_test(others_do_not_answer),
-      cmocka_unit_test(once_the_no_op_is_committed_it_votes_and_campaigns),
-      cmocka_unit_test(an_answer_counts_in_its_term),
-      cmocka_unit_test(entry_and_term_have_to_be_durable),
-      cmocka_unit_test(a_restart_while_it_is_lost_begins_anew),
-      cmocka_unit_test(votes_for_an_earlier_life_do_not_count),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  core_receive(c, &old);
+  assert_int_equal(raft_role(c->r), RAFT_LEADER);
 }

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   MEMBERS = 3,
@@ -299,9 +299,8 @@ static void close_quiet(struct cluster *c)
 
 /* ---- nothing is wrong ---- */
 
-static void a_cluster_in_order(void **state)
+TEST(a_cluster_in_order)
 {
-  (void)state;
   struct cluster *c = open_led();
   replicate(c, 1, 2, 1, true);
   sent(c, appended_of(2, 1, 1, 2));
@@ -323,18 +322,16 @@ static void a_cluster_in_order(void **state)
 
 /* ---- elections ---- */
 
-static void two_leaders_of_one_term(void **state)
+TEST(two_leaders_of_one_term)
 {
-  (void)state;
   struct cluster *c = open_new();
   elect(c, 1, 2);
   elect_by_lie(c, 3);
   close_found(c, "leads in the term of 1");
 }
 
-static void a_leader_of_one_term_in_two_lives(void **state)
+TEST(a_leader_of_one_term_in_two_lives)
 {
-  (void)state;
   struct cluster *c = open_new();
   elect(c, 1, 2);
   end(c, 1);
@@ -344,17 +341,15 @@ static void a_leader_of_one_term_in_two_lives(void **state)
   close_found(c, "its own earlier life");
 }
 
-static void a_leader_without_votes(void **state)
+TEST(a_leader_without_votes)
 {
-  (void)state;
   struct cluster *c = open_new();
   elect_by_lie(c, 1);
   close_found(c, "without the durable votes of a majority");
 }
 
-static void two_votes_in_one_term(void **state)
+TEST(two_votes_in_one_term)
 {
-  (void)state;
   struct cluster *c = open_new();
   receive(c, 3, append_of(1, 5, 0, 0, 0));
   persist(c, 3);
@@ -363,9 +358,8 @@ static void two_votes_in_one_term(void **state)
   close_found(c, "has voted for 1 and for 2");
 }
 
-static void a_vote_that_is_not_durable(void **state)
+TEST(a_vote_that_is_not_durable)
 {
-  (void)state;
   struct cluster *c = open_new();
   uint64_t term = campaign(c, 1);
   receive(c, 2, (struct raft_message){.type = RAFT_REQUEST_VOTE, .from = 1, .term = term});
@@ -373,9 +367,8 @@ static void a_vote_that_is_not_durable(void **state)
   close_found(c, "vote for 1 in term 1 is not durable");
 }
 
-static void a_leader_without_a_committed_entry(void **state)
+TEST(a_leader_without_a_committed_entry)
 {
-  (void)state;
   struct cluster *c = open_led();
   receive(c, 2, append_of(1, 9, 0, 0, 0)); /* so that it may have voted in term 2 */
   persist(c, 2);
@@ -391,9 +384,8 @@ static void a_leader_without_a_committed_entry(void **state)
 
 /* ---- logs ---- */
 
-static void a_leader_that_truncates(void **state)
+TEST(a_leader_that_truncates)
 {
-  (void)state;
   struct cluster *c = open_led();
   static const struct raft_entry COMMAND = {.type = RAFT_COMMAND, .size = 1};
   step_unseen(c, 1, &(struct raft_event){.type = RAFT_EVENT_PROPOSE, .propose = {.entries = &COMMAND, .count = 1}});
@@ -402,9 +394,8 @@ static void a_leader_that_truncates(void **state)
   close_found(c, "leader append-only");
 }
 
-static void a_truncation_of_what_is_committed(void **state)
+TEST(a_truncation_of_what_is_committed)
 {
-  (void)state;
   struct cluster *c = open_led();
   receive(c, 2, append_of(1, 1, 1, 1, 1));
   struct raft_message m = append_of(1, 1, 1, 1, 1);
@@ -418,27 +409,24 @@ static void a_truncation_of_what_is_committed(void **state)
   close_found(c, "truncates what is committed");
 }
 
-static void other_bytes(void **state)
+TEST(other_bytes)
 {
-  (void)state;
   struct cluster *c = open_led();
   c->nodes[1].odd = 2;
   replicate(c, 1, 2, 1, true);
   close_found(c, "other bytes elsewhere");
 }
 
-static void another_entry_before(void **state)
+TEST(another_entry_before)
 {
-  (void)state;
   struct cluster *c = open_empty();
   start(c, 1, 2, 0, (const uint64_t[]){1, 2}, 2);
   start(c, 2, 2, 0, (const uint64_t[]){2, 2}, 2);
   close_found(c, "another entry before it elsewhere");
 }
 
-static void another_first_configuration(void **state)
+TEST(another_first_configuration)
 {
-  (void)state;
   struct cluster *c = open_empty();
   start(c, 1, 0, 0, NULL, 0);
   struct raft_recovered recovered = {.first = 1};
@@ -450,9 +438,8 @@ static void another_first_configuration(void **state)
 }
 
 /* What an append may not look like: of a leader whose log ends at 2. */
-static void appends_that_make_no_sense(void **state)
+TEST(appends_that_make_no_sense)
 {
-  (void)state;
   static const struct raft_entry COMMAND = {.type = RAFT_COMMAND, .size = 1};
   static const struct raft_entry OLD = {.term = 0, .type = RAFT_COMMAND, .size = 1};
   static const char *const FOUND[] = {
@@ -505,18 +492,16 @@ static void appends_that_make_no_sense(void **state)
 
 /* ---- commitment ---- */
 
-static void a_commit_without_a_quorum(void **state)
+TEST(a_commit_without_a_quorum)
 {
-  (void)state;
   struct cluster *c = open_led();
   replicate(c, 1, 2, 1, false);
   acknowledge(c, 2, 1, 2);
   close_found(c, "commits what is not durable on a majority");
 }
 
-static void a_commit_that_no_leader_has_made(void **state)
+TEST(a_commit_that_no_leader_has_made)
 {
-  (void)state;
   struct cluster *c = open_led();
   struct raft_message m = append_of(1, 1, 1, 1, 2);
   struct raft_entry e = {.term = 1, .size = 1, .type = RAFT_COMMAND};
@@ -526,9 +511,8 @@ static void a_commit_that_no_leader_has_made(void **state)
   close_found(c, "what no leader has committed");
 }
 
-static void a_commit_of_another_entry(void **state)
+TEST(a_commit_of_another_entry)
 {
-  (void)state;
   struct cluster *c = open_led();
   struct raft_message m = append_of(1, 3, 0, 0, 1);
   struct raft_entry e = {.term = 2, .size = 1, .type = RAFT_COMMAND};
@@ -538,9 +522,8 @@ static void a_commit_of_another_entry(void **state)
   close_found(c, "another entry than is committed");
 }
 
-static void what_the_core_itself_finds(void **state)
+TEST(what_the_core_itself_finds)
 {
-  (void)state;
   struct cluster *c = open_led();
   step_unseen(c, 1, &(struct raft_event){.type = RAFT_EVENT_TICK});
   c->nodes[0].before.commit = 2;
@@ -549,9 +532,8 @@ static void what_the_core_itself_finds(void **state)
 }
 
 /* The core moves into a term by a vote; the watch is told that it was asked for a pre-vote. */
-static void a_pre_vote_that_does_more_than_ask(void **state)
+TEST(a_pre_vote_that_does_more_than_ask)
 {
-  (void)state;
   struct cluster *c = open_new();
   struct raft_message m = {.type = RAFT_REQUEST_VOTE, .from = 1, .to = 2, .term = 1};
   step_unseen(c, 2, &(struct raft_event){.type = RAFT_EVENT_RECEIVE, .message = &m});
@@ -561,9 +543,8 @@ static void a_pre_vote_that_does_more_than_ask(void **state)
 }
 
 /* The log of the candidate was in order; the watch is told that it is empty. */
-static void a_vote_for_a_log_that_is_behind(void **state)
+TEST(a_vote_for_a_log_that_is_behind)
 {
-  (void)state;
   struct cluster *c = open_led();
   struct raft_message m = {
       .type = RAFT_REQUEST_VOTE, .from = 2, .to = 1, .term = 2, .request_vote = {.last_index = 9, .last_term = 1, .transfer = true}};
@@ -573,9 +554,8 @@ static void a_vote_for_a_log_that_is_behind(void **state)
   close_found(c, "votes for 2, whose log is behind: it ends at 0");
 }
 
-static void a_core_that_has_failed(void **state)
+TEST(a_core_that_has_failed)
 {
-  (void)state;
   struct cluster *c = open_led();
   struct raft_message m = append_of(3, 1, 0, 0, 0); /* another leader of term 1 */
   m.to = 1;
@@ -589,9 +569,8 @@ static void a_core_that_has_failed(void **state)
 
 /* ---- statuses ---- */
 
-static void what_was_never_appended(void **state)
+TEST(what_was_never_appended)
 {
-  (void)state;
   struct cluster *c = open_led();
   static const struct raft_entry COMMAND = {.type = RAFT_COMMAND, .size = 1};
   step_unseen(c, 1, &(struct raft_event){.type = RAFT_EVENT_PROPOSE, .propose = {.entries = &COMMAND, .count = 1}});
@@ -607,9 +586,8 @@ static void what_was_never_appended(void **state)
   close_found(c, "term 4 and vote 0 were not appended");
 }
 
-static void what_was_never_made_durable(void **state)
+TEST(what_was_never_made_durable)
 {
-  (void)state;
   for (int entries = 0; entries <= 1; entries++) {
     struct cluster *c = open_new();
     if (entries) {
@@ -632,9 +610,8 @@ static void what_was_never_made_durable(void **state)
   }
 }
 
-static void another_configuration_than_the_log_says(void **state)
+TEST(another_configuration_than_the_log_says)
 {
-  (void)state;
   struct cluster *c = open_new();
   elect(c, 1, 2);
   replicate(c, 1, 2, 0, true);
@@ -652,9 +629,8 @@ static void another_configuration_than_the_log_says(void **state)
 
 /* ---- messages ---- */
 
-static void a_message_that_leaves_early(void **state)
+TEST(a_message_that_leaves_early)
 {
-  (void)state;
   struct cluster *c = open_new();
   receive(c, 2, append_of(1, 4, 0, 0, 0));
   struct raft_message m = appended_of(2, 1, 4, 0);
@@ -663,9 +639,8 @@ static void a_message_that_leaves_early(void **state)
   close_found(c, "a message leaves");
 }
 
-static void acknowledgements_that_are_not_true(void **state)
+TEST(acknowledgements_that_are_not_true)
 {
-  (void)state;
   struct cluster *c = open_led();
   replicate(c, 1, 2, 1, false);
   sent(c, appended_of(2, 1, 1, 2));
@@ -696,9 +671,8 @@ static void acknowledgements_that_are_not_true(void **state)
   close_found(c, "acknowledges a snapshot that is not durable");
 }
 
-static void words_of_one_that_does_not_lead(void **state)
+TEST(words_of_one_that_does_not_lead)
 {
-  (void)state;
   struct cluster *c = open_led();
   sent(c, append_of(2, 1, 0, 0, 0));
   close_found(c, "in which it does not lead");
@@ -709,9 +683,8 @@ static void words_of_one_that_does_not_lead(void **state)
 
 /* ---- reads ---- */
 
-static void reads_that_miss_something(void **state)
+TEST(reads_that_miss_something)
 {
-  (void)state;
   static const struct {
     uint64_t through;
     uint64_t index;
@@ -739,9 +712,8 @@ static void reads_that_miss_something(void **state)
 
 /* ---- the state machine ---- */
 
-static void applications_that_are_wrong(void **state)
+TEST(applications_that_are_wrong)
 {
-  (void)state;
   struct cluster *c = open_led();
   raft_safety_applied(c->watch, 1, 2, 1, 0);
   close_found(c, "is applied after 0");
@@ -767,9 +739,8 @@ static void applications_that_are_wrong(void **state)
   close_found(c, "another outcome than elsewhere");
 }
 
-static void restorations_that_are_wrong(void **state)
+TEST(restorations_that_are_wrong)
 {
-  (void)state;
   struct cluster *c = open_led();
   raft_safety_restored(c->watch, 3, 2, 0);
   close_found(c, "of what is not committed is restored");
@@ -788,9 +759,8 @@ static void restorations_that_are_wrong(void **state)
 /* ---- coming back ---- */
 
 /* Member 1 of open_led has entries 1 and 2 of term 1, its vote and term 1 are durable. */
-static void what_must_come_back(void **state)
+TEST(what_must_come_back)
 {
-  (void)state;
   static const struct {
     uint64_t term;
     uint64_t vote;
@@ -819,9 +789,8 @@ static void what_must_come_back(void **state)
   }
 }
 
-static void nothing_need_come_back_of_a_lost_disk(void **state)
+TEST(nothing_need_come_back_of_a_lost_disk)
 {
-  (void)state;
   struct cluster *c = open_led();
   end(c, 1);
   raft_safety_disk_wiped(c->watch, 1);
@@ -830,9 +799,8 @@ static void nothing_need_come_back_of_a_lost_disk(void **state)
 }
 
 /* Appends that were not reported durable may be there or not, and in part. */
-static void what_may_come_back(void **state)
+TEST(what_may_come_back)
 {
-  (void)state;
   static const struct {
     uint64_t term;
     uint64_t terms[4];
@@ -869,9 +837,8 @@ static void what_may_come_back(void **state)
   }
 }
 
-static void an_older_snapshot(void **state)
+TEST(an_older_snapshot)
 {
-  (void)state;
   struct cluster *c = open_empty();
   start_from(c, 1, 3, 5, 2);
   end(c, 1);
@@ -895,44 +862,4 @@ static void an_older_snapshot(void **state)
   end(c, 1);
   start_from(c, 1, 3, 5, 2);
   close_quiet(c);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(a_cluster_in_order),
-      cmocka_unit_test(two_leaders_of_one_term),
-      cmocka_unit_test(a_leader_of_one_term_in_two_lives),
-      cmocka_unit_test(a_leader_without_votes),
-      cmocka_unit_test(two_votes_in_one_term),
-      cmocka_unit_test(a_vote_that_is_not_durable),
-      cmocka_unit_test(a_leader_without_a_committed_entry),
-      cmocka_unit_test(a_leader_that_truncates),
-      cmocka_unit_test(a_truncation_of_what_is_committed),
-      cmocka_unit_test(other_bytes),
-      cmocka_unit_test(another_entry_before),
-      cmocka_unit_test(another_first_configuration),
-      cmocka_unit_test(appends_that_make_no_sense),
-      cmocka_unit_test(a_commit_without_a_quorum),
-      cmocka_unit_test(a_commit_that_no_leader_has_made),
-      cmocka_unit_test(a_commit_of_another_entry),
-      cmocka_unit_test(what_the_core_itself_finds),
-      cmocka_unit_test(a_pre_vote_that_does_more_than_ask),
-      cmocka_unit_test(a_vote_for_a_log_that_is_behind),
-      cmocka_unit_test(a_core_that_has_failed),
-      cmocka_unit_test(what_was_never_appended),
-      cmocka_unit_test(what_was_never_made_durable),
-      cmocka_unit_test(another_configuration_than_the_log_says),
-      cmocka_unit_test(a_message_that_leaves_early),
-      cmocka_unit_test(acknowledgements_that_are_not_true),
-      cmocka_unit_test(words_of_one_that_does_not_lead),
-      cmocka_unit_test(reads_that_miss_something),
-      cmocka_unit_test(applications_that_are_wrong),
-      cmocka_unit_test(restorations_that_are_wrong),
-      cmocka_unit_test(what_must_come_back),
-      cmocka_unit_test(nothing_need_come_back_of_a_lost_disk),
-      cmocka_unit_test(what_may_come_back),
-      cmocka_unit_test(an_older_snapshot),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

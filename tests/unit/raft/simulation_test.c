@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   SEEDS = 150,
@@ -50,9 +50,8 @@ static void must_be_equal(const struct simulation_result *a, const struct simula
   }
 }
 
-static void clusters_keep_their_promises(void **state)
+TEST(clusters_keep_their_promises)
 {
-  (void)state;
   struct simulation_result sum = {0};
   for (uint64_t seed = 1; seed <= SEEDS; seed++) {
     struct simulation_options options = {.seed = seed, .steps = STEPS, .trace_lines = trace_lines()};
@@ -66,9 +65,8 @@ static void clusters_keep_their_promises(void **state)
   must_have_happened(&sum);
 }
 
-static void a_seed_is_a_whole_run(void **state)
+TEST(a_seed_is_a_whole_run)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 5; seed++) {
     struct simulation_options options = {.seed = seed, .steps = STEPS};
     struct simulation_result one;
@@ -104,23 +102,12 @@ static void is_found(enum simulation_lie lie, const char *const *words)
 
 #define FOUND(lie, ...) is_found((lie), (const char *const[]){__VA_ARGS__, NULL})
 
-static void hosts_that_lie_are_found(void **state)
+TEST(hosts_that_lie_are_found)
 {
-  (void)state;
   FOUND(SIMULATION_SENDS_EARLY, "has to wait for");
   FOUND(SIMULATION_FORGETS, "durability");
   FOUND(SIMULATION_FORGETS_VOTES, "durability");
   FOUND(SIMULATION_REPORTS_EARLY, "durability");
   FOUND(SIMULATION_APPLIES_EARLY, "is applied, and committed is only");
   FOUND(SIMULATION_GARBLES, "log matching");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(clusters_keep_their_promises),
-      cmocka_unit_test(a_seed_is_a_whole_run),
-      cmocka_unit_test(hosts_that_lie_are_found),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

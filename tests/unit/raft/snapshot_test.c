@@ -20,126 +20,105 @@ static void start_leader(struct core *c, struct raft_config config)
 /* ---- compaction ---- */
 
 /* 7: the log up to a snapshot is dropped, less a tail for members that are a little behind. */
-static void snapshot_drops_entries_and_keeps_a_tail(void **state)
+CORE_TEST(snapshot_drops_entries_and_keeps_a_tail)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c, (struct raft_config){.tail_entries = 3});
-  assert_int_equal(core_snapshot(&c, 8, 100), 0);
-  assert_true(c.u.append.snapshot);
-  assert_false(c.u.append.reset);
-  assert_int_equal(c.u.append.snapshot_index, 8);
-  assert_int_equal(c.u.append.snapshot_term, 1);
-  assert_int_equal(c.u.append.first_kept, 6);
-  struct raft_status s = core_status(&c);
+  start_leader(c, (struct raft_config){.tail_entries = 3});
+  assert_int_equal(core_snapshot(c, 8, 100), 0);
+  assert_true(c->u.append.snapshot);
+  assert_false(c->u.append.reset);
+  assert_int_equal(c->u.append.snapshot_index, 8);
+  assert_int_equal(c->u.append.snapshot_term, 1);
+  assert_int_equal(c->u.append.first_kept, 6);
+  struct raft_status s = core_status(c);
   assert_int_equal(s.snapshot_index, 8);
   assert_int_equal(s.snapshot_term, 1);
   assert_int_equal(s.first_index, 6);
   assert_int_equal(s.last_index, 11);
   struct raft_entry e;
-  assert_false(raft_entry(c.r, 4, &e));
-  assert_true(raft_entry(c.r, 6, &e));
-  core_stop(&c);
+  assert_false(raft_entry(c->r, 4, &e));
+  assert_true(raft_entry(c->r, 6, &e));
 }
 
 /* The default tail keeps all of a short log. */
-static void short_log_is_all_tail(void **state)
+CORE_TEST(short_log_is_all_tail)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c, (struct raft_config){0});
-  core_snapshot(&c, 8, 100);
-  assert_int_equal(core_status(&c).first_index, 1);
-  assert_int_equal(core_status(&c).snapshot_index, 8);
-  core_stop(&c);
+  start_leader(c, (struct raft_config){0});
+  core_snapshot(c, 8, 100);
+  assert_int_equal(core_status(c).first_index, 1);
+  assert_int_equal(core_status(c).snapshot_index, 8);
 }
 
 /* Few entries may be much: a tail of large ones is shorter. */
-static void tail_of_large_entries_is_short(void **state)
+CORE_TEST(tail_of_large_entries_is_short)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c, (struct raft_config){.tail_bytes = 1000});
-  core_propose_sized(&c, 400, 5);
-  core_persist(&c);
-  core_oblige_all(&c);
-  assert_int_equal(core_status(&c).commit, 16);
-  core_snapshot(&c, 15, 100);
-  assert_int_equal(c.u.append.first_kept, 14); /* 14 and 15, and what follows */
-  core_snapshot(&c, 16, 100);
-  assert_int_equal(core_status(&c).first_index, 15);
-  core_stop(&c);
+  start_leader(c, (struct raft_config){.tail_bytes = 1000});
+  core_propose_sized(c, 400, 5);
+  core_persist(c);
+  core_oblige_all(c);
+  assert_int_equal(core_status(c).commit, 16);
+  core_snapshot(c, 15, 100);
+  assert_int_equal(c->u.append.first_kept, 14); /* 14 and 15, and what follows */
+  core_snapshot(c, 16, 100);
+  assert_int_equal(core_status(c).first_index, 15);
 }
 
 /* A restart begins with snapshot, tail and the rest, and what is in the snapshot is committed. */
-static void restart_begins_with_the_snapshot(void **state)
+CORE_TEST(restart_begins_with_the_snapshot)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c, (struct raft_config){.tail_entries = 3});
-  core_snapshot(&c, 8, 100);
-  core_crash(&c);
-  core_restart(&c);
-  struct raft_status s = core_status(&c);
+  start_leader(c, (struct raft_config){.tail_entries = 3});
+  core_snapshot(c, 8, 100);
+  core_crash(c);
+  core_restart(c);
+  struct raft_status s = core_status(c);
   assert_int_equal(s.snapshot_index, 8);
   assert_int_equal(s.first_index, 6);
   assert_int_equal(s.last_index, 11);
   assert_int_equal(s.commit, 8);
   struct raft_entry e;
-  assert_true(raft_entry(c.r, 6, &e));
-  core_stop(&c);
+  assert_true(raft_entry(c->r, 6, &e));
 }
 
 /* An older snapshot than the one there is changes nothing that counts. */
-static void older_snapshot_does_not_move_the_log_back(void **state)
+CORE_TEST(older_snapshot_does_not_move_the_log_back)
 {
-  (void)state;
-  struct core c;
-  start_leader(&c, (struct raft_config){.tail_entries = 1});
-  core_snapshot(&c, 8, 100);
-  core_snapshot(&c, 5, 100);
-  assert_int_equal(core_status(&c).snapshot_index, 8);
-  assert_int_equal(core_status(&c).first_index, 8);
-  core_stop(&c);
+  start_leader(c, (struct raft_config){.tail_entries = 1});
+  core_snapshot(c, 8, 100);
+  core_snapshot(c, 5, 100);
+  assert_int_equal(core_status(c).snapshot_index, 8);
+  assert_int_equal(core_status(c).first_index, 8);
 }
 
 /* What is committed but not durable here cannot have been applied: no snapshot takes its place in the log. */
-static void snapshot_of_what_is_not_durable_is_ignored(void **state)
+CORE_TEST(snapshot_of_what_is_not_durable_is_ignored)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){.tail_entries = 1});
-  c.auto_persist = false;
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 12, TERMS(2, 2));
-  assert_int_equal(core_status(&c).commit, 12);
-  core_snapshot(&c, 11, 100);
-  assert_int_equal(c.u.append.sequence, 0);
-  assert_int_equal(core_status(&c).snapshot_index, 0);
-  core_persist(&c);
-  core_snapshot(&c, 11, 100);
-  assert_int_equal(core_status(&c).snapshot_index, 11);
-  core_stop(&c);
+  start(c, (struct raft_config){.tail_entries = 1});
+  c->auto_persist = false;
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 12, TERMS(2, 2));
+  assert_int_equal(core_status(c).commit, 12);
+  core_snapshot(c, 11, 100);
+  assert_int_equal(c->u.append.sequence, 0);
+  assert_int_equal(core_status(c).snapshot_index, 0);
+  core_persist(c);
+  core_snapshot(c, 11, 100);
+  assert_int_equal(core_status(c).snapshot_index, 11);
 }
 
 /* An append from before the snapshot (prev_index is gone here) finds that what is in the snapshot matches, and goes on from there. */
-static void append_from_before_the_snapshot_is_taken(void **state)
+CORE_TEST(append_from_before_the_snapshot_is_taken)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){.tail_entries = 1});
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 8);
-  core_snapshot(&c, 8, 100);
-  assert_int_equal(core_status(&c).first_index, 8);
-  core_clear(&c);
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 2, .prev_term = 1, .commit = 8, TERMS(1, 1, 1, 1, 1, 1, 1, 1, 2));
-  assert_int_equal(c.error, 0);
-  assert_int_equal(core_status(&c).last_index, 11);
-  assert_true(core_acknowledged(&c, 11));
-  core_clear(&c);
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 0, .prev_term = 0, .commit = 8, TERMS(1, 1, 1));
-  assert_int_equal(c.error, 0);
-  assert_int_equal(core_status(&c).last_index, 11);
-  core_stop(&c);
+  start(c, (struct raft_config){.tail_entries = 1});
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 8);
+  core_snapshot(c, 8, 100);
+  assert_int_equal(core_status(c).first_index, 8);
+  core_clear(c);
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 2, .prev_term = 1, .commit = 8, TERMS(1, 1, 1, 1, 1, 1, 1, 1, 2));
+  assert_int_equal(c->error, 0);
+  assert_int_equal(core_status(c).last_index, 11);
+  assert_true(core_acknowledged(c, 11));
+  core_clear(c);
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 0, .prev_term = 0, .commit = 8, TERMS(1, 1, 1));
+  assert_int_equal(c->error, 0);
+  assert_int_equal(core_status(c).last_index, 11);
 }
 
 /* ---- sending ---- */
@@ -189,12 +168,10 @@ static void installed(struct core *c, const struct raft_message *install, uint64
 }
 
 /* 7: a member that needs entries which are gone gets the snapshot, chunk after chunk, and then the entries after it. */
-static void member_that_is_too_far_behind_gets_the_snapshot(void **state)
+CORE_TEST(member_that_is_too_far_behind_gets_the_snapshot)
 {
-  (void)state;
-  struct core c;
-  start_sender(&c);
-  struct raft_message m = need_snapshot(&c);
+  start_sender(c);
+  struct raft_message m = need_snapshot(c);
   assert_int_equal(m.install.index, 8);
   assert_int_equal(m.install.log_term, 1);
   assert_int_equal(m.install.size, 150);
@@ -202,29 +179,27 @@ static void member_that_is_too_far_behind_gets_the_snapshot(void **state)
   assert_int_equal(m.install.length, 64);
   assert_int_equal(m.install.configuration_index, 0);
   assert_int_equal(m.install.configuration->count, 3);
-  assert_int_equal(core_peer(&c, 2).state, RAFT_SNAPSHOT);
-  installed(&c, &m, 64, false);
-  m = *core_must_send(&c, RAFT_INSTALL_SNAPSHOT, 2);
+  assert_int_equal(core_peer(c, 2).state, RAFT_SNAPSHOT);
+  installed(c, &m, 64, false);
+  m = *core_must_send(c, RAFT_INSTALL_SNAPSHOT, 2);
   assert_int_equal(m.install.offset, 64);
   assert_int_equal(m.install.length, 64);
-  installed(&c, &m, 128, false);
-  m = *core_must_send(&c, RAFT_INSTALL_SNAPSHOT, 2);
+  installed(c, &m, 128, false);
+  m = *core_must_send(c, RAFT_INSTALL_SNAPSHOT, 2);
   assert_int_equal(m.install.offset, 128);
   assert_int_equal(m.install.length, 22);
-  assert_int_equal(core_peer(&c, 2).snapshot_offset, 128);
-  installed(&c, &m, 150, true);
-  assert_true(core_peer(&c, 2).match >= 8);
-  m = *core_must_send(&c, RAFT_APPEND, 2);
+  assert_int_equal(core_peer(c, 2).snapshot_offset, 128);
+  installed(c, &m, 150, true);
+  assert_true(core_peer(c, 2).match >= 8);
+  m = *core_must_send(c, RAFT_APPEND, 2);
   assert_int_equal(m.append.prev_index, 8);
-  core_oblige_all(&c);
-  assert_int_equal(core_peer(&c, 2).match, core_status(&c).last_index);
-  core_stop(&c);
+  core_oblige_all(c);
+  assert_int_equal(core_peer(c, 2).match, core_status(c).last_index);
 }
 
 /* Exactly at the boundary, a member needs no snapshot: the term of the entry before the first kept one is known. */
-static void member_at_the_boundary_needs_no_snapshot(void **state)
+TEST(member_at_the_boundary_needs_no_snapshot)
 {
-  (void)state;
   for (uint64_t have = 6; have <= 8; have++) {
     struct core c;
     start_sender(&c); /* first kept: 8 */
@@ -243,46 +218,40 @@ static void member_at_the_boundary_needs_no_snapshot(void **state)
 }
 
 /* A chunk that was lost is sent again, from where the member says. */
-static void transfer_resumes_where_the_member_says(void **state)
+CORE_TEST(transfer_resumes_where_the_member_says)
 {
-  (void)state;
-  struct core c;
-  start_sender(&c);
-  struct raft_message m = need_snapshot(&c);
-  installed(&c, &m, 64, false);
-  core_clear(&c); /* lost */
-  for (int i = 0; i < 20 && core_sent(&c, RAFT_INSTALL_SNAPSHOT, 2) == NULL; i++) {
-    core_oblige(&c, 3);
-    core_time(&c, HEARTBEAT);
+  start_sender(c);
+  struct raft_message m = need_snapshot(c);
+  installed(c, &m, 64, false);
+  core_clear(c); /* lost */
+  for (int i = 0; i < 20 && core_sent(c, RAFT_INSTALL_SNAPSHOT, 2) == NULL; i++) {
+    core_oblige(c, 3);
+    core_time(c, HEARTBEAT);
   }
-  m = *core_must_send(&c, RAFT_INSTALL_SNAPSHOT, 2);
+  m = *core_must_send(c, RAFT_INSTALL_SNAPSHOT, 2);
   assert_int_equal(m.install.offset, 64);
-  assert_int_equal(raft_role(c.r), RAFT_LEADER);
-  installed(&c, &m, 128, false);
-  assert_int_equal(core_must_send(&c, RAFT_INSTALL_SNAPSHOT, 2)->install.offset, 128);
-  installed(&c, &m, 0, false); /* it has lost what it had */
-  m = *core_must_send(&c, RAFT_INSTALL_SNAPSHOT, 2);
+  assert_int_equal(raft_role(c->r), RAFT_LEADER);
+  installed(c, &m, 128, false);
+  assert_int_equal(core_must_send(c, RAFT_INSTALL_SNAPSHOT, 2)->install.offset, 128);
+  installed(c, &m, 0, false); /* it has lost what it had */
+  m = *core_must_send(c, RAFT_INSTALL_SNAPSHOT, 2);
   assert_int_equal(m.install.offset, 0);
-  core_stop(&c);
 }
 
 /* The chunks are heartbeats as well, or heartbeats go on: the receiver hears from its leader, and its answers confirm it. */
-static void leader_stays_while_it_sends_a_snapshot(void **state)
+CORE_TEST(leader_stays_while_it_sends_a_snapshot)
 {
-  (void)state;
-  struct core c;
-  start_sender(&c);
-  struct raft_message m = need_snapshot(&c);
+  start_sender(c);
+  struct raft_message m = need_snapshot(c);
   for (uint64_t i = 0; i < 15; i++) {
-    core_time(&c, HEARTBEAT);
-    const struct raft_message *chunk = core_sent(&c, RAFT_INSTALL_SNAPSHOT, 2);
-    const struct raft_message *beat = core_sent(&c, RAFT_APPEND, 2);
+    core_time(c, HEARTBEAT);
+    const struct raft_message *chunk = core_sent(c, RAFT_INSTALL_SNAPSHOT, 2);
+    const struct raft_message *beat = core_sent(c, RAFT_APPEND, 2);
     assert_true(chunk != NULL || beat != NULL);
     m = chunk != NULL ? *chunk : m;
-    installed(&c, &m, i % 2 == 0 ? 64 : 128, false); /* member 3 is silent */
+    installed(c, &m, i % 2 == 0 ? 64 : 128, false); /* member 3 is silent */
   }
-  assert_int_equal(raft_role(c.r), RAFT_LEADER);
-  core_stop(&c);
+  assert_int_equal(raft_role(c->r), RAFT_LEADER);
 }
 
 /* ---- receiving ---- */
@@ -345,228 +314,170 @@ static void finish(struct core *c, uint64_t index, uint64_t log_term)
 
 /* Figure 13: chunks are written at their offset; done makes the snapshot the beginning of the log; a log that is behind it goes, and the
  * configuration of the snapshot is the effective one. */
-static void snapshot_beyond_the_log_replaces_it(void **state)
+CORE_TEST(snapshot_beyond_the_log_replaces_it)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  finish(&c, 20, 2);
-  assert_true(c.u.append.snapshot);
-  assert_true(c.u.append.reset);
-  assert_int_equal(c.u.append.snapshot_index, 20);
-  assert_int_equal(c.u.append.snapshot_term, 2);
-  assert_int_equal(c.u.append.first_kept, 21);
-  assert_true(c.u.configuration_changed);
-  struct raft_status s = core_status(&c);
+  start(c, (struct raft_config){0});
+  finish(c, 20, 2);
+  assert_true(c->u.append.snapshot);
+  assert_true(c->u.append.reset);
+  assert_int_equal(c->u.append.snapshot_index, 20);
+  assert_int_equal(c->u.append.snapshot_term, 2);
+  assert_int_equal(c->u.append.first_kept, 21);
+  assert_true(c->u.configuration_changed);
+  struct raft_status s = core_status(c);
   assert_int_equal(s.snapshot_index, 20);
   assert_int_equal(s.last_index, 20);
   assert_int_equal(s.last_term, 2);
   assert_int_equal(s.first_index, 21);
   assert_int_equal(s.commit, 20);
   assert_int_equal(s.configuration_index, 7);
-  assert_int_equal(raft_configuration(c.r)->count, 4);
-  assert_true(core_must_send(&c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.done);
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 20, .prev_term = 2, .commit = 21, TERMS(2));
-  assert_true(core_acknowledged(&c, 21));
-  core_stop(&c);
+  assert_int_equal(raft_configuration(c->r)->count, 4);
+  assert_true(core_must_send(c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2)->installed.done);
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 20, .prev_term = 2, .commit = 21, TERMS(2));
+  assert_true(core_acknowledged(c, 21));
 }
 
 /* Figure 13, 6: if the log has the snapshot's last entry, what follows it stays. */
-static void matching_suffix_is_kept(void **state)
+CORE_TEST(matching_suffix_is_kept)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){.tail_entries = 1});
-  chunk(&c, 8, 1, 0, 64);
-  if (c.u.chunk.present) { /* a core may see at once that it needs none of it */
-    chunk(&c, 8, 1, 64, 64);
-    chunk(&c, 8, 1, 128, 22);
-    c.mark = (struct core_unit){.snapshot_size = 150, .configuration_index = 7, .configuration = others()};
-    core_install(&c, 8, true);
-    assert_false(c.u.append.reset);
-    assert_int_equal(core_status(&c).snapshot_index, 8);
+  start(c, (struct raft_config){.tail_entries = 1});
+  chunk(c, 8, 1, 0, 64);
+  if (c->u.chunk.present) { /* a core may see at once that it needs none of it */
+    chunk(c, 8, 1, 64, 64);
+    chunk(c, 8, 1, 128, 22);
+    c->mark = (struct core_unit){.snapshot_size = 150, .configuration_index = 7, .configuration = others()};
+    core_install(c, 8, true);
+    assert_false(c->u.append.reset);
+    assert_int_equal(core_status(c).snapshot_index, 8);
   }
-  assert_int_equal(core_status(&c).last_index, 10);
-  assert_int_equal(core_status(&c).last_term, 1);
-  assert_int_equal(core_status(&c).commit, 8);
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 10);
-  assert_true(core_acknowledged(&c, 10));
-  core_stop(&c);
+  assert_int_equal(core_status(c).last_index, 10);
+  assert_int_equal(core_status(c).last_term, 1);
+  assert_int_equal(core_status(c).commit, 8);
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 10);
+  assert_true(core_acknowledged(c, 10));
 }
 
 /* Figure 13, 7: if it has another entry there, all of the log goes. */
-static void conflicting_suffix_is_discarded(void **state)
+CORE_TEST(conflicting_suffix_is_discarded)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  finish(&c, 8, 2);
-  assert_true(c.u.append.reset);
-  assert_int_equal(core_status(&c).last_index, 8);
-  assert_int_equal(core_status(&c).last_term, 2);
-  assert_int_equal(core_status(&c).snapshot_index, 8);
-  assert_int_equal(core_status(&c).commit, 8);
-  core_stop(&c);
+  start(c, (struct raft_config){0});
+  finish(c, 8, 2);
+  assert_true(c->u.append.reset);
+  assert_int_equal(core_status(c).last_index, 8);
+  assert_int_equal(core_status(c).last_term, 2);
+  assert_int_equal(core_status(c).snapshot_index, 8);
+  assert_int_equal(core_status(c).commit, 8);
 }
 
 /* A chunk out of order, or twice, is not taken again: the reply says which is wanted. */
-static void chunk_out_of_order_is_not_taken(void **state)
+CORE_TEST(chunk_out_of_order_is_not_taken)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  chunk(&c, 20, 2, 64, 64);
-  assert_false(c.u.chunk.present);
-  assert_int_equal(wanted(&c), 0);
-  chunk(&c, 20, 2, 0, 64);
-  assert_true(c.u.chunk.present);
-  chunk(&c, 20, 2, 128, 22);
-  assert_false(c.u.chunk.present);
-  assert_int_equal(wanted(&c), 64);
-  chunk(&c, 20, 2, 64, 64);
-  assert_true(c.u.chunk.present);
-  chunk(&c, 20, 2, 64, 64);
-  assert_false(c.u.chunk.present);
-  assert_int_equal(wanted(&c), 128);
-  core_stop(&c);
+  start(c, (struct raft_config){0});
+  chunk(c, 20, 2, 64, 64);
+  assert_false(c->u.chunk.present);
+  assert_int_equal(wanted(c), 0);
+  chunk(c, 20, 2, 0, 64);
+  assert_true(c->u.chunk.present);
+  chunk(c, 20, 2, 128, 22);
+  assert_false(c->u.chunk.present);
+  assert_int_equal(wanted(c), 64);
+  chunk(c, 20, 2, 64, 64);
+  assert_true(c->u.chunk.present);
+  chunk(c, 20, 2, 64, 64);
+  assert_false(c->u.chunk.present);
+  assert_int_equal(wanted(c), 128);
 }
 
 /* Another snapshot begins at its beginning. */
-static void another_snapshot_begins_at_zero(void **state)
+CORE_TEST(another_snapshot_begins_at_zero)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  chunk(&c, 20, 2, 0, 64);
-  chunk(&c, 25, 2, 64, 64);
-  assert_false(c.u.chunk.present);
-  assert_int_equal(wanted(&c), 0);
-  chunk(&c, 25, 2, 0, 64);
-  assert_true(c.u.chunk.present);
-  assert_int_equal(c.u.chunk.index, 25);
-  assert_int_equal(wanted(&c), 64);
-  core_stop(&c);
+  start(c, (struct raft_config){0});
+  chunk(c, 20, 2, 0, 64);
+  chunk(c, 25, 2, 64, 64);
+  assert_false(c->u.chunk.present);
+  assert_int_equal(wanted(c), 0);
+  chunk(c, 25, 2, 0, 64);
+  assert_true(c->u.chunk.present);
+  assert_int_equal(c->u.chunk.index, 25);
+  assert_int_equal(wanted(c), 64);
 }
 
 /* While the host restores one snapshot, chunks of a newer one do not take its place: they would overwrite what is being read, and its end
  * would be reported of something that is not known any more. */
-static void newer_snapshot_waits_until_the_older_one_is_restored(void **state)
+CORE_TEST(newer_snapshot_waits_until_the_older_one_is_restored)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  chunk(&c, 20, 2, 0, 64);
-  chunk(&c, 20, 2, 64, 64);
-  chunk(&c, 20, 2, 128, 22);
-  assert_true(c.u.chunk.last);
-  chunk(&c, 25, 2, 0, 64);
-  assert_false(c.u.chunk.present);
-  c.mark = (struct core_unit){.snapshot_size = 150, .configuration_index = 7, .configuration = others()};
-  core_install(&c, 20, true);
-  assert_int_equal(core_status(&c).snapshot_index, 20);
-  chunk(&c, 25, 2, 0, 64);
-  assert_true(c.u.chunk.present);
-  core_stop(&c);
+  start(c, (struct raft_config){0});
+  chunk(c, 20, 2, 0, 64);
+  chunk(c, 20, 2, 64, 64);
+  chunk(c, 20, 2, 128, 22);
+  assert_true(c->u.chunk.last);
+  chunk(c, 25, 2, 0, 64);
+  assert_false(c->u.chunk.present);
+  c->mark = (struct core_unit){.snapshot_size = 150, .configuration_index = 7, .configuration = others()};
+  core_install(c, 20, true);
+  assert_int_equal(core_status(c).snapshot_index, 20);
+  chunk(c, 25, 2, 0, 64);
+  assert_true(c->u.chunk.present);
 }
 
 /* One that cannot be restored is asked for again from its beginning, and the log stays. */
-static void snapshot_that_cannot_be_restored_is_wanted_again(void **state)
+CORE_TEST(snapshot_that_cannot_be_restored_is_wanted_again)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  chunk(&c, 20, 2, 0, 64);
-  chunk(&c, 20, 2, 64, 64);
-  chunk(&c, 20, 2, 128, 22);
-  core_install(&c, 20, false);
-  assert_int_equal(core_status(&c).snapshot_index, 0);
-  assert_int_equal(core_status(&c).last_index, 10);
-  chunk(&c, 20, 2, 128, 22);
-  assert_int_equal(wanted(&c), 0);
-  finish(&c, 20, 2);
-  assert_int_equal(core_status(&c).snapshot_index, 20);
-  core_stop(&c);
+  start(c, (struct raft_config){0});
+  chunk(c, 20, 2, 0, 64);
+  chunk(c, 20, 2, 64, 64);
+  chunk(c, 20, 2, 128, 22);
+  core_install(c, 20, false);
+  assert_int_equal(core_status(c).snapshot_index, 0);
+  assert_int_equal(core_status(c).last_index, 10);
+  chunk(c, 20, 2, 128, 22);
+  assert_int_equal(wanted(c), 0);
+  finish(c, 20, 2);
+  assert_int_equal(core_status(c).snapshot_index, 20);
 }
 
 /* A snapshot of what is committed here already is not needed: the member says so, and nothing of its log changes. */
-static void snapshot_below_the_commit_index_is_not_needed(void **state)
+CORE_TEST(snapshot_below_the_commit_index_is_not_needed)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
-  core_append_of(&c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 9);
-  chunk(&c, 8, 1, 0, 64);
-  assert_false(c.u.chunk.present);
-  const struct raft_message *m = core_sent(&c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2);
-  assert_true(m != NULL ? m->installed.done : core_acknowledged(&c, 8));
-  assert_int_equal(core_status(&c).last_index, 10);
-  assert_int_equal(core_status(&c).commit, 9);
-  core_stop(&c);
+  start(c, (struct raft_config){0});
+  core_append_of(c, .from = 2, .term = 2, .prev_index = 10, .prev_term = 1, .commit = 9);
+  chunk(c, 8, 1, 0, 64);
+  assert_false(c->u.chunk.present);
+  const struct raft_message *m = core_sent(c, RAFT_INSTALL_SNAPSHOT_RESPONSE, 2);
+  assert_true(m != NULL ? m->installed.done : core_acknowledged(c, 8));
+  assert_int_equal(core_status(c).last_index, 10);
+  assert_int_equal(core_status(c).commit, 9);
 }
 
 /* A chunk of an earlier term's leader is not taken; a chunk of the leader restarts the election timeout. */
-static void chunks_come_from_the_leader(void **state)
+CORE_TEST(chunks_come_from_the_leader)
 {
-  (void)state;
-  struct core c;
-  core_start_given(&c, &(struct core_given){.config = {.id = 1}, .configuration = voters_of(1, 2, 3), .term = 3, TERMS(1)});
-  chunk(&c, 20, 2, 0, 64);
-  assert_false(c.u.chunk.present);
-  assert_int_equal(raft_term(c.r), 3);
-  core_stop(&c);
+  core_start_given(c, &(struct core_given){.config = {.id = 1}, .configuration = voters_of(1, 2, 3), .term = 3, TERMS(1)});
+  chunk(c, 20, 2, 0, 64);
+  assert_false(c->u.chunk.present);
+  assert_int_equal(raft_term(c->r), 3);
+  core_stop(c);
 
-  start(&c, (struct raft_config){0});
+  start(c, (struct raft_config){0});
   for (int i = 0; i < 10; i++) {
-    core_time(&c, TIMEOUT - MS(1));
-    chunk(&c, 20, 2, 0, 64);
-    assert_int_equal(raft_leader(c.r), 2);
-    assert_int_equal(raft_role(c.r), RAFT_FOLLOWER);
+    core_time(c, TIMEOUT - MS(1));
+    chunk(c, 20, 2, 0, 64);
+    assert_int_equal(raft_leader(c->r), 2);
+    assert_int_equal(raft_role(c->r), RAFT_FOLLOWER);
   }
-  core_stop(&c);
 }
 
 /* An empty state is a snapshot of one chunk of no bytes. */
-static void empty_snapshot_is_one_chunk(void **state)
+CORE_TEST(empty_snapshot_is_one_chunk)
 {
-  (void)state;
-  struct core c;
-  start(&c, (struct raft_config){0});
+  start(c, (struct raft_config){0});
   struct raft_message m = {.type = RAFT_INSTALL_SNAPSHOT, .from = 2, .to = 1, .term = 2};
   m.install.session = 202;
   m.install.index = 20;
   m.install.log_term = 2;
   m.install.configuration = others();
-  core_receive(&c, &m);
-  assert_true(c.u.chunk.present);
-  assert_true(c.u.chunk.last);
-  assert_int_equal(c.u.chunk.length, 0);
-  core_stop(&c);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(snapshot_drops_entries_and_keeps_a_tail),
-      cmocka_unit_test(short_log_is_all_tail),
-      cmocka_unit_test(tail_of_large_entries_is_short),
-      cmocka_unit_test(restart_begins_with_the_snapshot),
-      cmocka_unit_test(older_snapshot_does_not_move_the_log_back),
-      cmocka_unit_test(snapshot_of_what_is_not_durable_is_ignored),
-      cmocka_unit_test(append_from_before_the_snapshot_is_taken),
-      cmocka_unit_test(member_that_is_too_far_behind_gets_the_snapshot),
-      cmocka_unit_test(member_at_the_boundary_needs_no_snapshot),
-      cmocka_unit_test(transfer_resumes_where_the_member_says),
-      cmocka_unit_test(leader_stays_while_it_sends_a_snapshot),
-      cmocka_unit_test(snapshot_beyond_the_log_replaces_it),
-      cmocka_unit_test(matching_suffix_is_kept),
-      cmocka_unit_test(conflicting_suffix_is_discarded),
-      cmocka_unit_test(chunk_out_of_order_is_not_taken),
-      cmocka_unit_test(another_snapshot_begins_at_zero),
-      cmocka_unit_test(newer_snapshot_waits_until_the_older_one_is_restored),
-      cmocka_unit_test(snapshot_that_cannot_be_restored_is_wanted_again),
-      cmocka_unit_test(snapshot_below_the_commit_index_is_not_needed),
-      cmocka_unit_test(chunks_come_from_the_leader),
-      cmocka_unit_test(empty_snapshot_is_one_chunk),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
+  core_receive(c, &m);
+  assert_true(c->u.chunk.present);
+  assert_true(c->u.chunk.last);
+  assert_int_equal(c->u.chunk.length, 0);
 }

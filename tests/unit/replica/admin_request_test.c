@@ -12,9 +12,8 @@ static struct outcome *change(struct world *w, unsigned index, const char *const
   return o;
 }
 
-static void test_grow_and_shrink(void **state)
+TEST(test_grow_and_shrink)
 {
-  (void)state;
   static const char *const names[] = {"n0", "n1", "n2"};
   struct world *w = world_new(3, true);
   w->voters[0] = "n0";
@@ -60,9 +59,8 @@ static void test_grow_and_shrink(void **state)
   world_free(w);
 }
 
-static void test_bad_changes(void **state)
+TEST(test_bad_changes)
 {
-  (void)state;
   static const char *const names[] = {"n0", "n7", "n0"};
   struct world *w = world_new(3, false);
   start_all(w);
@@ -88,10 +86,8 @@ static void test_bad_changes(void **state)
 }
 
 /* A leader that is cut off may have been deposed: it cannot say who the members are, nor that it leads. */
-static void test_a_leader_says_only_what_is_confirmed(void **state)
+WORLD_TEST(test_a_leader_says_only_what_is_confirmed, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   w->config.election_timeout_ns = 2 * NODE_S_NS; /* that it leads for as long as this takes */
   start_all(w);
   unsigned l = leader(w);
@@ -106,13 +102,11 @@ static void test_a_leader_says_only_what_is_confirmed(void **state)
     assert_int_equal(members->status, cut == 0 ? 0 : ERROR_NO_QUORUM);
     assert_int_equal(leads->status, cut == 0 ? 0 : ERROR_NO_QUORUM);
   }
-  world_free(w);
 }
 
 /* Nobody tells a member that it was removed. It finds who leads all the same. */
-static void test_a_removed_node_finds_the_leader(void **state)
+TEST(test_a_removed_node_finds_the_leader)
 {
-  (void)state;
   enum {
     CUT_OFF, /* it is cut off when it is removed */
     LEADER,  /* it leads, and removes itself */
@@ -145,10 +139,8 @@ static void test_a_removed_node_finds_the_leader(void **state)
 }
 
 /* While another change is under way, the members are not what they were. */
-static void test_a_change_back_waits(void **state)
+WORLD_TEST(test_a_change_back_waits, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   w->config.election_timeout_ns = 2 * NODE_S_NS; /* that it leads for as long as this takes */
   start_all(w);
   unsigned l = leader(w);
@@ -163,7 +155,6 @@ static void test_a_change_back_waits(void **state)
   assert_int_equal(back->status, ERROR_NO_QUORUM);
   run_until(w, there, 1000);
   assert_int_equal(there->status, ERROR_TIMEOUT);
-  world_free(w);
 }
 
 static struct outcome *ask_for(struct world *w, unsigned index, bool transfer, uint64_t timeout_ms)
@@ -194,9 +185,8 @@ static void expect_patience(struct world *w, unsigned index, const struct outcom
   assert_int_equal(node_group_leader(m->group).len, 0);
 }
 
-static void test_asks_without_a_leader(void **state)
+TEST(test_asks_without_a_leader)
 {
-  (void)state;
   for (unsigned transfer = 0; transfer < 2; transfer++) {
     struct world *w = world_new(3, false);
     start_all(w);
@@ -217,10 +207,8 @@ static void test_asks_without_a_leader(void **state)
   }
 }
 
-static void test_transfer(void **state)
+WORLD_TEST(test_transfer, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   unsigned l = leader(w);
   unsigned next = (l + 1) % 3;
@@ -240,19 +228,4 @@ static void test_transfer(void **state)
   run_until(w, o, 100);
   assert_int_equal(o->status, ERROR_NODE_NOT_FOUND);
   assert_string_equal(o->value, "\"n9\" is no member of the cluster, which has n0, n1, n2");
-  world_free(w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_grow_and_shrink),
-      cmocka_unit_test(test_bad_changes),
-      cmocka_unit_test(test_a_leader_says_only_what_is_confirmed),
-      cmocka_unit_test(test_a_removed_node_finds_the_leader),
-      cmocka_unit_test(test_a_change_back_waits),
-      cmocka_unit_test(test_asks_without_a_leader),
-      cmocka_unit_test(test_transfer),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,8 @@
 /* The Raft driver: groups of nodes that elect, replicate, apply and restart. */
 #include "replica/raft_world.h"
 
-static void test_alone(void **state)
+WORLD_TEST(test_alone, world_new(1, false))
 {
-  (void)state;
-  struct world *w = world_new(1, false);
   start_all(w);
   struct outcome *first = propose(w, 0, "{\"b\": 1.0, \"a\":[ ]}", 1000);
   struct outcome *second = propose(w, 0, "\"fail\"", 1000);
@@ -23,13 +21,10 @@ static void test_alone(void **state)
   assert_non_null(strstr(text.data, "\"voters\":[\"n0\"]"));
   assert_non_null(strstr(text.data, "\"sessions\":[{\"id\":2,\"node\":\"n0\",\"results\":2}]"));
   buf_free(&text);
-  world_free(w);
 }
 
-static void test_names_and_times(void **state)
+WORLD_TEST(test_names_and_times, world_new(1, false))
 {
-  (void)state;
-  struct world *w = world_new(1, false);
   start_all(w);
   struct node *n = w->members[0].node;
   int error = 0;
@@ -44,7 +39,6 @@ static void test_names_and_times(void **state)
   node_group_propose(g, SLICE("1"), NODE_S_NS, o);
   run_until(w, o, 2000);
   assert_int_equal(o->status, 0);
-  world_free(w);
 }
 
 static void name_voters(struct world *w, const char *first, const char *second)
@@ -55,23 +49,18 @@ static void name_voters(struct world *w, const char *first, const char *second)
 }
 
 /* Nobody could ever reach such a member. */
-static void test_first_members_have_to_be_known(void **state)
+WORLD_TEST(test_first_members_have_to_be_known, world_new(2, true))
 {
-  (void)state;
-  struct world *w = world_new(2, true);
   name_voters(w, "n0", "n9");
   start_member(w, 0);
   run_for(w, 10);
   assert_true(node_failed(w->members[0].node));
   expect_log(w, "raft main: invalid initial members: \"n9\" is no member of the cluster, which has n0, n1");
-  world_free(w);
 }
 
 /* With others, a second majority could elect a leader of its own. */
-static void test_first_members_are_those_of_the_first_start(void **state)
+WORLD_TEST(test_first_members_are_those_of_the_first_start, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   struct buf text = {0};
   name_voters(w, "n0", "n1");
   start_all(w);
@@ -94,13 +83,10 @@ static void test_first_members_are_those_of_the_first_start(void **state)
   assert_int_equal(o->status, 0);
   expect_text(w, 0, "12");
   buf_free(&text);
-  world_free(w);
 }
 
-static void test_three(void **state)
+WORLD_TEST(test_three, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   for (unsigned i = 0; i < 3; i++) {
@@ -119,14 +105,11 @@ static void test_three(void **state)
   }
   expect_log(w, "leads in term 1");
   expect_log(w, "follows n");
-  world_free(w);
 }
 
 /* What cannot be carried is the same on every replica, and whoever answers. */
-static void test_large_results(void **state)
+WORLD_TEST(test_large_results, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   char most[40];
@@ -151,13 +134,11 @@ static void test_large_results(void **state)
   struct outcome *after = propose(w, l, "1", 1000);
   run_until(w, after, 1000);
   assert_int_equal(after->code, 0);
-  world_free(w);
 }
 
 /* Results are kept until their node no longer asks for them: in sum they have a limit, too. */
-static void test_many_large_results(void **state)
+TEST(test_many_large_results)
 {
-  (void)state;
   enum {
     FIT = NODE_RESULTS_MAX_BYTES / NODE_RESULT_MAX_BYTES,
   };
@@ -182,10 +163,8 @@ static void test_many_large_results(void **state)
   world_free(w);
 }
 
-static void test_duplicates_are_applied_once(void **state)
+WORLD_TEST(test_duplicates_are_applied_once, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   w->copies = 3;
   start_all(w);
   unsigned l = leader(w);
@@ -204,7 +183,6 @@ static void test_duplicates_are_applied_once(void **state)
   for (unsigned i = 0; i < 3; i++) {
     assert_int_equal(w->members[i].count, 30);
   }
-  world_free(w);
 }
 
 static bool lose_results(struct world *w, const char *line)
@@ -214,17 +192,14 @@ static bool lose_results(struct world *w, const char *line)
 }
 
 /* The leader's answer may be lost: the node's own replica has it as well. */
-static void test_own_replica_answers(void **state)
+WORLD_TEST(test_own_replica_answers, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   w->drop = lose_results;
   struct outcome *o = propose(w, (l + 1) % 3, "1", 1000);
   run_until(w, o, 400);
   assert_int_equal(o->status, 0);
-  world_free(w);
 }
 
 static bool lose_proposals(struct world *w, const char *line)
@@ -233,10 +208,8 @@ static bool lose_proposals(struct world *w, const char *line)
   return strstr(line, "raft_propose") != NULL;
 }
 
-static void test_lost_copies_are_sent_again(void **state)
+WORLD_TEST(test_lost_copies_are_sent_again, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   unsigned f = (l + 1) % 3;
@@ -249,13 +222,10 @@ static void test_lost_copies_are_sent_again(void **state)
   w->drop = NULL;
   run_until(w, o, 500);
   assert_int_equal(o->status, 0);
-  world_free(w);
 }
 
-static void test_new_leader_is_asked_again(void **state)
+WORLD_TEST(test_new_leader_is_asked_again, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   unsigned l = leader(w);
   unsigned f = (l + 1) % 3;
@@ -273,14 +243,11 @@ static void test_new_leader_is_asked_again(void **state)
   for (unsigned i = 0; i < 3; i++) {
     assert_int_equal(w->members[i].count, 3);
   }
-  world_free(w);
 }
 
 /* Cut off, nothing is sent: that is definite. */
-static void test_no_quorum(void **state)
+WORLD_TEST(test_no_quorum, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   unsigned f = (l + 1) % 3;
@@ -299,13 +266,10 @@ static void test_no_quorum(void **state)
   o = propose(w, l, "2", 200);
   run_until(w, o, 300);
   assert_int_equal(o->status, ERROR_NO_QUORUM); /* it only waits for its session */
-  world_free(w);
 }
 
-static void test_appended_is_indefinite(void **state)
+WORLD_TEST(test_appended_is_indefinite, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   struct outcome *o = propose(w, l, "1", 500);
@@ -314,13 +278,10 @@ static void test_appended_is_indefinite(void **state)
   o = propose(w, l, "2", 100);
   run_until(w, o, 300);
   assert_int_equal(o->status, ERROR_TIMEOUT);
-  world_free(w);
 }
 
-static void test_reads(void **state)
+WORLD_TEST(test_reads, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   for (unsigned i = 0; i < 3; i++) {
     w->members[i].reads_text = true;
   }
@@ -341,13 +302,10 @@ static void test_reads(void **state)
       assert_true(reads[k]->code >= (long long)i);
     }
   }
-  world_free(w);
 }
 
-static void test_cancelled(void **state)
+WORLD_TEST(test_cancelled, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   struct node *n = w->members[l].node;
@@ -364,13 +322,10 @@ static void test_cancelled(void **state)
   assert_false(o->done);
   struct outcome *after = propose(w, l, "3", 1000);
   run_until(w, after, 1000);
-  world_free(w);
 }
 
-static void test_restart(void **state)
+WORLD_TEST(test_restart, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   for (unsigned round = 0; round < 4; round++) {
     unsigned l = leader(w);
@@ -393,14 +348,11 @@ static void test_restart(void **state)
     expect_text(w, i, "555555555555555555556");
   }
   expect_log(w, "recovered ");
-  world_free(w);
 }
 
 /* A value holds as long as the call that gets it, whatever the service asks for meanwhile. */
-static void test_answers_hold(void **state)
+WORLD_TEST(test_answers_hold, world_new(1, false))
 {
-  (void)state;
-  struct world *w = world_new(1, false);
   start_all(w);
   leader(w);
   w->members[0].changes_to = "a name of some length, which is no member of the cluster";
@@ -411,13 +363,10 @@ static void test_answers_hold(void **state)
     snprintf(expected, sizeof expected, "{\"size\":%u,\"was\":\"a command\"}", 11 * (i + 1));
     assert_string_equal(o->value, expected);
   }
-  world_free(w);
 }
 
-static void test_window(void **state)
+WORLD_TEST(test_window, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   unsigned l = leader(w);
   unsigned f = (l + 1) % 3;
@@ -441,14 +390,11 @@ static void test_window(void **state)
   assert_int_equal(w->members[f].count, 3001);
   assert_int_equal(w->members[l].count, 3001);
   buf_free(&text);
-  world_free(w);
 }
 
 /* What arises in one turn is one append and one message to each member. */
-static void test_batches(void **state)
+WORLD_TEST(test_batches, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_all(w);
   unsigned l = leader(w);
   struct outcome *o = propose(w, l, "1", 1000);
@@ -461,13 +407,10 @@ static void test_batches(void **state)
   }
   run_until(w, o, 50);
   assert_int_equal(w->sends_with[0], 2);
-  world_free(w);
 }
 
-static void test_too_large(void **state)
+WORLD_TEST(test_too_large, world_new(1, false))
 {
-  (void)state;
-  struct world *w = world_new(1, false);
   start_all(w);
   leader(w);
   char *big = memory_must(malloc(NODE_PROPOSAL_MAX_BYTES + 10));
@@ -480,14 +423,11 @@ static void test_too_large(void **state)
   run_until(w, o, 10);
   assert_int_equal(o->status, ERROR_TOO_LARGE);
   free(big);
-  world_free(w);
 }
 
 /* Commands without a result may take so much memory, and no more. Behind small ones there is always room for a large one. */
-static void test_too_much(void **state)
+WORLD_TEST(test_too_much, world_new(3, false))
 {
-  (void)state;
-  struct world *w = world_new(3, false);
   start_member(w, 0); /* there is no leader yet: they wait */
   char *big = memory_must(malloc(NODE_PROPOSAL_MAX_BYTES + 1));
   memset(big, 'x', NODE_PROPOSAL_MAX_BYTES);
@@ -505,13 +445,10 @@ static void test_too_much(void **state)
   run_for(w, 100);
   assert_false(last->done);
   free(big);
-  world_free(w);
 }
 
-static void test_apply_that_fails_stops_the_node(void **state)
+WORLD_TEST(test_apply_that_fails_stops_the_node, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   unsigned l = leader(w);
   unsigned f = (l + 1) % 3;
@@ -527,13 +464,10 @@ static void test_apply_that_fails_stops_the_node(void **state)
   assert_true(waits->done);
   assert_true(waits->status == ERROR_TIMEOUT || waits->status == ERROR_STOPPED || waits->status == 0);
   expect_log(w, "could not be applied");
-  world_free(w);
 }
 
-static void test_stop(void **state)
+WORLD_TEST(test_stop, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   unsigned l = leader(w);
   unsigned f = (l + 1) % 3;
@@ -551,13 +485,10 @@ static void test_stop(void **state)
   assert_int_equal(read->status, ERROR_STOPPED);
   assert_true(fresh->done && read->done && sent->done);
   assert_true(w->members[f].stopped);
-  world_free(w);
 }
 
-static void test_failing_disk(void **state)
+WORLD_TEST(test_failing_disk, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   unsigned l = leader(w);
   struct outcome *o = propose(w, l, "1", 1000);
@@ -575,14 +506,11 @@ static void test_failing_disk(void **state)
   o = propose(w, l, "3", 2000);
   run_until(w, o, 2000);
   assert_int_equal(o->status, 0);
-  world_free(w);
 }
 
 /* What the device cannot read is got from the others; and its file, which stays for that long, stops no start meanwhile. */
-static void test_unreadable_disk(void **state)
+WORLD_TEST(test_unreadable_disk, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   struct outcome *o = propose(w, leader(w), "1", 1000);
   run_until(w, o, 1000);
@@ -606,13 +534,10 @@ static void test_unreadable_disk(void **state)
   run_until(w, o, 3000);
   assert_int_equal(o->status, 0);
   assert_int_equal(w->members[0].count, 2);
-  world_free(w);
 }
 
-static void test_full_disk(void **state)
+WORLD_TEST(test_full_disk, world_new(1, true))
 {
-  (void)state;
-  struct world *w = world_new(1, true);
   w->config.snapshot_bytes = UINT64_C(1) << 40;
   start_all(w);
   leader(w);
@@ -635,7 +560,6 @@ static void test_full_disk(void **state)
   run_until(w, o, 1000);
   assert_int_equal(o->status, 0);
   assert_int_equal(w->members[0].count, applied + 1);
-  world_free(w);
 }
 
 static struct outcome *read_at(struct world *w, unsigned index)
@@ -647,10 +571,8 @@ static struct outcome *read_at(struct world *w, unsigned index)
 }
 
 /* Without space on most disks nothing is written, and everybody says so; what is there can still be read. */
-static void test_full_disks_of_most(void **state)
+WORLD_TEST(test_full_disks_of_most, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   w->config.snapshot_bytes = UINT64_C(1) << 40;
   start_all(w);
   unsigned l = leader(w);
@@ -676,13 +598,11 @@ static void test_full_disks_of_most(void **state)
   o = propose(w, l, "1", 1000);
   run_until(w, o, 1000);
   assert_int_equal(o->status, 0);
-  world_free(w);
 }
 
 /* They elect another leader as well, and one that is alone leads again: what is there can be read. */
-static void test_full_disks_elect(void **state)
+TEST(test_full_disks_elect)
 {
-  (void)state;
   for (unsigned count = 1; count <= 3; count += 2) {
     struct world *w = world_new(count, true);
     w->config.snapshot_bytes = UINT64_C(1) << 40;
@@ -714,10 +634,8 @@ static void test_full_disks_elect(void **state)
 }
 
 /* Every call's acts in the order of replica/group.h: append, messages, apply, answers. */
-static void test_order_of_a_turn(void **state)
+WORLD_TEST(test_order_of_a_turn, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   w->watch_order = true;
   start_all(w);
   unsigned l = leader(w);
@@ -729,7 +647,6 @@ static void test_order_of_a_turn(void **state)
   }
   run_for(w, 1000);
   assert_int_equal(w->members[l].count, 200);
-  world_free(w);
 }
 
 static void say(struct world *w, unsigned to, const char *src, const char *body)
@@ -741,9 +658,8 @@ static void say(struct world *w, unsigned to, const char *src, const char *body)
   buf_free(&line);
 }
 
-static void test_hostile_bodies(void **state)
+TEST(test_hostile_bodies)
 {
-  (void)state;
   static const char *const bodies[] = {
       "{\"type\":\"raft_append\"}",
       "{\"type\":\"raft_append\",\"group\":\"main\",\"term\":\"x\"}",
@@ -783,41 +699,4 @@ static void test_hostile_bodies(void **state)
   run_until(w, o, 1000);
   assert_int_equal(o->status, 0);
   world_free(w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_alone),
-      cmocka_unit_test(test_names_and_times),
-      cmocka_unit_test(test_first_members_have_to_be_known),
-      cmocka_unit_test(test_first_members_are_those_of_the_first_start),
-      cmocka_unit_test(test_three),
-      cmocka_unit_test(test_large_results),
-      cmocka_unit_test(test_many_large_results),
-      cmocka_unit_test(test_duplicates_are_applied_once),
-      cmocka_unit_test(test_own_replica_answers),
-      cmocka_unit_test(test_lost_copies_are_sent_again),
-      cmocka_unit_test(test_new_leader_is_asked_again),
-      cmocka_unit_test(test_no_quorum),
-      cmocka_unit_test(test_appended_is_indefinite),
-      cmocka_unit_test(test_reads),
-      cmocka_unit_test(test_cancelled),
-      cmocka_unit_test(test_restart),
-      cmocka_unit_test(test_answers_hold),
-      cmocka_unit_test(test_window),
-      cmocka_unit_test(test_batches),
-      cmocka_unit_test(test_too_large),
-      cmocka_unit_test(test_too_much),
-      cmocka_unit_test(test_apply_that_fails_stops_the_node),
-      cmocka_unit_test(test_stop),
-      cmocka_unit_test(test_failing_disk),
-      cmocka_unit_test(test_unreadable_disk),
-      cmocka_unit_test(test_full_disk),
-      cmocka_unit_test(test_full_disks_of_most),
-      cmocka_unit_test(test_full_disks_elect),
-      cmocka_unit_test(test_order_of_a_turn),
-      cmocka_unit_test(test_hostile_bodies),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

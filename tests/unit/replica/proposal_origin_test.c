@@ -93,9 +93,8 @@ static void refuse(struct world *w, const char *line, const char *code)
 }
 
 /* Before it has a session, a full log refuses that one; what waits for it is answered as if it had come there itself. */
-static void test_no_space_for_a_session(void **state)
+TEST(test_no_space_for_a_session)
 {
-  (void)state;
   struct world *w = follower();
   struct outcome *o = propose(w, 0, "1", 3500);
   const char *line = next_sent(w, 5);
@@ -107,9 +106,8 @@ static void test_no_space_for_a_session(void **state)
   world_free(w);
 }
 
-static void test_result(void **state)
+TEST(test_result)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   const char *line = next_sent(w, 5);
@@ -132,9 +130,8 @@ static void test_result(void **state)
 }
 
 /* What is ready in one turn is one message, and so is what has been applied in one. */
-static void test_several_at_once(void **state)
+TEST(test_several_at_once)
 {
-  (void)state;
   struct outcome *o[4];
   struct world *w = with_session(&o[0]);
   next_sent(w, 5);
@@ -161,9 +158,8 @@ static void test_several_at_once(void **state)
   world_free(w);
 }
 
-static void test_every_copy_refused_is_definite(void **state)
+TEST(test_every_copy_refused_is_definite)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   unsigned copies = 0;
@@ -182,9 +178,8 @@ static void test_every_copy_refused_is_definite(void **state)
   world_free(w);
 }
 
-static void test_refusals_keep_their_code(void **state)
+TEST(test_refusals_keep_their_code)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   refuse(w, next_sent(w, 5), "disk-full");
@@ -199,9 +194,8 @@ static void test_refusals_keep_their_code(void **state)
   world_free(w);
 }
 
-static void test_an_unanswered_copy_is_indefinite(void **state)
+TEST(test_an_unanswered_copy_is_indefinite)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   char first[400];
@@ -222,9 +216,8 @@ static void test_an_unanswered_copy_is_indefinite(void **state)
 }
 
 /* The copy that was appended is not the one that is refused: the network has repeated it. */
-static void test_an_unsure_refusal_is_indefinite(void **state)
+TEST(test_an_unsure_refusal_is_indefinite)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   static const char unsure[] = "{\"type\":\"raft_refused\",\"group\":\"main\",\"session\":7,\"sequence\":1,\"attempt\":%lld,"
@@ -257,9 +250,8 @@ static void test_an_unsure_refusal_is_indefinite(void **state)
 }
 
 /* No leader can be asked at the deadline, but one was. */
-static void test_deadline_with_a_copy_under_way(void **state)
+TEST(test_deadline_with_a_copy_under_way)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   next_sent(w, 5);
@@ -275,9 +267,8 @@ static void test_deadline_with_a_copy_under_way(void **state)
   world_free(w);
 }
 
-static void test_session_that_has_ended(void **state)
+TEST(test_session_that_has_ended)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   next_sent(w, 5);
@@ -311,9 +302,8 @@ static struct world *leading(void)
   return w;
 }
 
-static void test_leader_takes_each_copy_once(void **state)
+TEST(test_leader_takes_each_copy_once)
 {
-  (void)state;
   struct world *w = leading();
   say(w, "n1", "{\"type\":\"raft_propose\",\"group\":\"main\",\"term\":1,\"attempt\":1,\"open\":\"n1\",\"nonce\":77}");
   const char *line = next_sent(w, 5);
@@ -346,9 +336,8 @@ static void test_leader_takes_each_copy_once(void **state)
   world_free(w);
 }
 
-static void test_leader_takes_several_at_once(void **state)
+TEST(test_leader_takes_several_at_once)
 {
-  (void)state;
   struct world *w = leading();
   say(w, "n1", "{\"type\":\"raft_propose\",\"group\":\"main\",\"term\":1,\"attempt\":1,\"open\":\"n1\",\"nonce\":77}");
   long long session = number(next_sent(w, 5), "session");
@@ -387,9 +376,8 @@ static bool is_unsure(const char *line)
   return strstr(line, "\"unsure\":true") != NULL;
 }
 
-static void test_a_copy_repeated_after_its_term_is_refused_unsurely(void **state)
+TEST(test_a_copy_repeated_after_its_term_is_refused_unsurely)
 {
-  (void)state;
   struct world *w = leading();
   say(w, "n1", "{\"type\":\"raft_propose\",\"group\":\"main\",\"term\":1,\"attempt\":1,\"open\":\"n1\",\"nonce\":77}");
   long long session = number(next_sent(w, 5), "session");
@@ -414,9 +402,8 @@ static void test_a_copy_repeated_after_its_term_is_refused_unsurely(void **state
   world_free(w);
 }
 
-static void test_asks(void **state)
+TEST(test_asks)
 {
-  (void)state;
   struct world *w = leading();
   say(w, "n1", "{\"type\":\"raft_change\",\"group\":\"main\",\"ask\":4,\"term\":1,\"at\":0,\"members\":{\"voters\":[\"n0\"]}}");
   assert_non_null(strstr(next_sent(w, 5), "\"ask\":4,\"code\":\"no-quorum\"")); /* until a majority has confirmed it */
@@ -441,9 +428,8 @@ static void test_asks(void **state)
 }
 
 /* Replies to what a node asked for before it was started anew are none to what it asks for now. */
-static void test_late_replies_to_asks(void **state)
+TEST(test_late_replies_to_asks)
 {
-  (void)state;
   struct world *w = follower();
   long long asks[2];
   struct outcome *o = NULL;
@@ -506,9 +492,8 @@ static void expect_needed(struct world *w, const char *type, const char *const *
     say(w, "n1", HEARTBEAT);                                                                                                               \
   } while (0)
 
-static void test_fields_that_are_missing(void **state)
+TEST(test_fields_that_are_missing)
 {
-  (void)state;
   struct outcome *o;
   struct world *w = with_session(&o);
   next_sent(w, 5);
@@ -535,26 +520,4 @@ static void test_fields_that_are_missing(void **state)
   assert_true(o->done);
   assert_string_equal(o->value, "null");
   world_free(w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_no_space_for_a_session),
-      cmocka_unit_test(test_result),
-      cmocka_unit_test(test_several_at_once),
-      cmocka_unit_test(test_every_copy_refused_is_definite),
-      cmocka_unit_test(test_refusals_keep_their_code),
-      cmocka_unit_test(test_an_unanswered_copy_is_indefinite),
-      cmocka_unit_test(test_an_unsure_refusal_is_indefinite),
-      cmocka_unit_test(test_deadline_with_a_copy_under_way),
-      cmocka_unit_test(test_session_that_has_ended),
-      cmocka_unit_test(test_leader_takes_each_copy_once),
-      cmocka_unit_test(test_leader_takes_several_at_once),
-      cmocka_unit_test(test_a_copy_repeated_after_its_term_is_refused_unsurely),
-      cmocka_unit_test(test_asks),
-      cmocka_unit_test(test_late_replies_to_asks),
-      cmocka_unit_test(test_fields_that_are_missing),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

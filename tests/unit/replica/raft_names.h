@@ -7,8 +7,8 @@
 
 #include "base/mix.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "replica/raft_wire.h"
+#include "test.h"
 
 enum {
   NAMES_MAX = 256

@@ -49,10 +49,8 @@ static void await_standstill(struct world *w)
   assert_int_equal(failed, 2);
 }
 
-static void test_all_get_past_an_entry(void **state)
+WORLD_TEST(test_all_get_past_an_entry, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   struct node_skips none = {0};
   w->skips = &none;
   for (unsigned i = 0; i < 3; i++) {
@@ -84,14 +82,11 @@ static void test_all_get_past_an_entry(void **state)
     expect_text(w, i, "1222");
   }
   expect_log(w, "is left out, as --skip says");
-  world_free(w);
 }
 
 /* Whoever proposes it hears that it had no effect. Until then the log does not have it, which is said. */
-static void test_it_ends_with_an_error(void **state)
+WORLD_TEST(test_it_ends_with_an_error, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   start_all(w);
   write_one(w, "1", 0);
   struct buf status_text = {0};
@@ -119,13 +114,10 @@ static void test_it_ends_with_an_error(void **state)
     code = o->code;
   }
   expect_text(w, leader(w), "14");
-  world_free(w);
 }
 
-static void test_an_unknown_group_is_refused(void **state)
+WORLD_TEST(test_an_unknown_group_is_refused, world_new(1, true))
 {
-  (void)state;
-  struct world *w = world_new(1, true);
   struct node_skip list[] = {{SLICE("main"), 1}, {SLICE("mian"), 7}};
   struct node_skips skips = {list, 2};
   w->skips = &skips;
@@ -133,13 +125,10 @@ static void test_an_unknown_group_is_refused(void **state)
   run_for(w, 100);
   assert_true(node_failed(w->members[0].node));
   expect_log(w, "--skip mian:7: the script has no Raft group of this name");
-  world_free(w);
 }
 
-static void test_what_no_log_has_is_said(void **state)
+WORLD_TEST(test_what_no_log_has_is_said, world_new(1, true))
 {
-  (void)state;
-  struct world *w = world_new(1, true);
   w->config.snapshot_bytes = 1;
   w->config.tail_entries = 1;
   start_all(w);
@@ -154,16 +143,4 @@ static void test_what_no_log_has_is_said(void **state)
   expect_log(w, "raft main: entry 3 is in the log here no more: once all members say so, all can be started without --skip main:3");
   write_one(w, "2", 0);
   expect_text(w, 0, "111111111111111111112");
-  world_free(w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_all_get_past_an_entry),
-      cmocka_unit_test(test_it_ends_with_an_error),
-      cmocka_unit_test(test_an_unknown_group_is_refused),
-      cmocka_unit_test(test_what_no_log_has_is_said),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

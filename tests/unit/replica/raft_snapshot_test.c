@@ -39,15 +39,13 @@ static void take_and_install(uint64_t aside_ns, int aside_error)
   world_free(w);
 }
 
-static void test_snapshot_and_install(void **state)
+TEST(test_snapshot_and_install)
 {
-  (void)state;
   take_and_install(0, 0);
 }
 
-static void test_snapshot_made_aside(void **state)
+TEST(test_snapshot_made_aside)
 {
-  (void)state;
   take_and_install(5 * NODE_MS_NS, 0);
   take_and_install(500 * NODE_MS_NS, 0);
   take_and_install(5 * NODE_MS_NS, ERROR_CRASH); /* the copy dies: then it is done on the spot */
@@ -92,18 +90,15 @@ static void fail_snapshots(uint64_t aside_ns)
   world_free(w);
 }
 
-static void test_snapshot_that_fails(void **state)
+TEST(test_snapshot_that_fails)
 {
-  (void)state;
   fail_snapshots(0);
   fail_snapshots(NODE_MS_NS);
 }
 
 /* Whatever the size, but only if something is new; one that fails is not tried again by itself. */
-static void test_snapshot_that_is_asked_for(void **state)
+WORLD_TEST(test_snapshot_that_is_asked_for, world_new(1, false))
 {
-  (void)state;
-  struct world *w = world_new(1, false);
   w->config.snapshot_bytes = UINT64_C(1) << 40;
   start_all(w);
   leader(w);
@@ -126,14 +121,11 @@ static void test_snapshot_that_is_asked_for(void **state)
   node_group_snapshot(w->members[0].group);
   run_for(w, 100);
   assert_int_equal(count_in_log(w, "took a snapshot"), 4);
-  world_free(w);
 }
 
 /* One that is too large is not taken, nor from a member that would send it; everything else goes on. */
-static void test_snapshot_that_is_too_large(void **state)
+WORLD_TEST(test_snapshot_that_is_too_large, world_new(3, true))
 {
-  (void)state;
-  struct world *w = world_new(3, true);
   w->config.snapshot_bytes = 4096;
   w->config.snapshot_max_bytes = 3000;
   w->config.tail_entries = 8;
@@ -169,14 +161,11 @@ static void test_snapshot_that_is_too_large(void **state)
   struct outcome *o = propose(w, away, "1", 2000); /* the leader's answer is enough */
   run_until(w, o, 2000);
   assert_int_equal(o->status, 0);
-  world_free(w);
 }
 
 /* A snapshot that finds no room stops nothing, is complained of once, and is there when there is room. */
-static void test_no_room_for_a_snapshot(void **state)
+WORLD_TEST(test_no_room_for_a_snapshot, world_new(1, true))
 {
-  (void)state;
-  struct world *w = world_new(1, true);
   w->config.snapshot_bytes = 4096;
   start_all(w);
   leader(w);
@@ -196,15 +185,4 @@ static void test_no_room_for_a_snapshot(void **state)
   w->members[0].no_snapshots = false;
   run_for(w, 11000);
   expect_log(w, "took a snapshot");
-  world_free(w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_snapshot_and_install),       cmocka_unit_test(test_snapshot_made_aside),
-      cmocka_unit_test(test_snapshot_that_fails),        cmocka_unit_test(test_snapshot_that_is_asked_for),
-      cmocka_unit_test(test_snapshot_that_is_too_large), cmocka_unit_test(test_no_room_for_a_snapshot),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,9 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
 #include "raft_names.h"
+#include "test.h"
 #include "json/canonical.h"
 #include "json/scan.h"
 
@@ -26,9 +26,8 @@ static void expect_append(const char *prev, const char *entries, bool accepted)
   buf_free(&body);
 }
 
-static void test_entries(void **state)
+TEST(test_entries)
 {
-  (void)state;
   static const char *const good[] = {
       "[]",
       "[ [ 1 , null ] ]",
@@ -98,9 +97,8 @@ static void test_entries(void **state)
   buf_free(&entry);
 }
 
-static void test_commands(void **state)
+TEST(test_commands)
 {
-  (void)state;
   static const char *const bad[] = {
       "",
       "null",
@@ -149,9 +147,8 @@ static void test_commands(void **state)
 }
 
 /* What goes into the log is canonical already. */
-static void test_entries_are_canonical(void **state)
+TEST(test_entries_are_canonical)
 {
-  (void)state;
   struct prng p;
   struct buf bytes = {0};
   struct buf canonical = {0};
@@ -182,9 +179,8 @@ static void put_nested(struct buf *out, int depth, const char *open, const char 
 }
 
 /* The deepest command that fits is read by whoever gets it in an append; deeper ones do not fit before they are too deep for that. */
-static void test_depth(void **state)
+TEST(test_depth)
 {
-  (void)state;
   int deepest = 0;
   for (int depth = 1; depth <= JSON_DEPTH_MAX; depth++) {
     struct buf command = {0};
@@ -203,15 +199,4 @@ static void test_depth(void **state)
     buf_free(&line);
   }
   assert_true(deepest > JSON_DEPTH_MAX - 10);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_entries),
-      cmocka_unit_test(test_commands),
-      cmocka_unit_test(test_depth),
-      cmocka_unit_test(test_entries_are_canonical),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

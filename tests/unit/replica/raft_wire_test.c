@@ -8,9 +8,9 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "guarded.h"
 #include "raft_names.h"
+#include "test.h"
 #include "json/iter.h"
 #include "json/respell.h"
 #include "json/scan.h"
@@ -85,9 +85,8 @@ static struct raft_configuration three(void)
 }
 #define THREE "{\"learners\":[\"\\\"q\\\" \xc3\xa9\"],\"old_voters\":[\"n10\",\"n2\"],\"voters\":[\"n1\",\"n2\"]}"
 
-static void test_bodies(void **state)
+TEST(test_bodies)
 {
-  (void)state;
   struct raft_configuration c = three();
   const struct wal_entry entries[] = {
       {.term = 3, .type = RAFT_COMMAND, .bytes = SLICE(PROPOSAL)},
@@ -272,9 +271,8 @@ static void any_message(struct prng *p, struct raft_message *m, struct raft_conf
   }
 }
 
-static void test_round_trips(void **state)
+TEST(test_round_trips)
 {
-  (void)state;
   struct prng p;
   struct wire_message w = {0};
   struct buf bytes = {0};
@@ -359,9 +357,8 @@ static void replace(struct buf *out, struct slice body, size_t number, struct sl
   buf_append_char(out, '}');
 }
 
-static void test_each_field(void **state)
+TEST(test_each_field)
 {
-  (void)state;
   static const char *const wrong[] = {"null", "\"x\"", "{}", "[1]", "1.5", "1e16", "18446744073709551615", "true", "[1,2,3]", "[[1,2]]"};
   struct prng p;
   struct buf body = {0};
@@ -402,9 +399,8 @@ static void test_each_field(void **state)
   buf_free(&changed);
 }
 
-static void test_group_is_found(void **state)
+TEST(test_group_is_found)
 {
-  (void)state;
   static const char *const bodies[] = {
       "{\"term\":\"?\",\"entries\":[[1,2],3],\"group\":\"orders\"}",
       "{\"entries\":[[1,{\"below\":1}]],\"gr\\u006fup\":\"\\u006frders\",\"prev\":7}",
@@ -423,9 +419,8 @@ static void test_group_is_found(void **state)
   wire_message_free(&w);
 }
 
-static void test_unknown_members(void **state)
+TEST(test_unknown_members)
 {
-  (void)state;
   struct wire_message w = {0};
   const char *why;
   struct slice body = SLICE("{\"more\":[{}],\"group\":\"main\",\"term\":1,\"\":7,\"entries\":[1],\"terms\":\"x\"}");
@@ -453,9 +448,8 @@ static void expect_install(uint64_t size, uint64_t offset, uint64_t length, cons
   buf_free(&body);
 }
 
-static void test_chunks(void **state)
+TEST(test_chunks)
 {
-  (void)state;
   const uint64_t most = (UINT64_C(1) << 31) - 1;
   expect_install(3, 0, 3, "abc", true);
   expect_install(4, 1, 3, "a\\u0062\\u00ff", true);
@@ -479,9 +473,8 @@ static void test_chunks(void **state)
 }
 
 /* Nothing behind the body is read. */
-static void test_bounds(void **state)
+TEST(test_bounds)
 {
-  (void)state;
   struct guarded memory;
   struct wire_message w = {0};
   const char *why;
@@ -498,14 +491,4 @@ static void test_bounds(void **state)
   assert_int_equal(wire_decode(&w, type_of(body), body, &names, &why), ERROR_MALFORMED);
   wire_message_free(&w);
   guarded_free(&memory);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_bodies),         cmocka_unit_test(test_round_trips),     cmocka_unit_test(test_each_field),
-      cmocka_unit_test(test_group_is_found), cmocka_unit_test(test_unknown_members), cmocka_unit_test(test_chunks),
-      cmocka_unit_test(test_bounds),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,10 +9,10 @@
 #include "base/error.h"
 #include "base/memory.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "raft/safety.h"
 #include "replica/group.h"
 #include "replica/observer.h"
+#include "test.h"
 #include "json/envelope.h"
 
 #define WORLD_NODES         5
@@ -676,6 +676,17 @@ static inline void kill_member(struct world *w, unsigned index)
     m->files[i].exists = m->files[i].durable.len > 0;
   }
 }
+
+/* A test in the world `w` that `make` returns. It is freed afterwards. */
+#define WORLD_TEST(name, make)                                                                                                             \
+  static void name##_body(struct world *w);                                                                                                \
+  TEST(name)                                                                                                                               \
+  {                                                                                                                                        \
+    struct world *w = make;                                                                                                                \
+    name##_body(w);                                                                                                                        \
+    world_free(w);                                                                                                                         \
+  }                                                                                                                                        \
+  static void name##_body(struct world *w)
 
 static inline void world_free(struct world *w)
 {

@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "replica/group.h"
+#include "test.h"
 #include "json/scan.h"
 
 static struct slice text_of(const char *text)
@@ -44,9 +44,8 @@ static void expect_encoding(const struct sessions *s, const char *expected)
   buf_free(&out);
 }
 
-static void test_life(void **state)
+TEST(test_life)
 {
-  (void)state;
   struct sessions *s = sessions_new();
   uint64_t nonce = 99;
   expect_encoding(s, "[]");
@@ -98,9 +97,8 @@ static void test_life(void **state)
   sessions_free(NULL);
 }
 
-static void test_window(void **state)
+TEST(test_window)
 {
-  (void)state;
   struct sessions *s = sessions_new();
   sessions_open(s, SLICE("n1"), 1, 1);
   assert_int_equal(look(s, 1, 1 + NODE_PROPOSALS_IN_FLIGHT, 1), SESSION_APPLY);
@@ -130,9 +128,8 @@ static void test_window(void **state)
   sessions_free(s);
 }
 
-static void test_decode_refuses(void **state)
+TEST(test_decode_refuses)
 {
-  (void)state;
 #define ONE "{\"id\":5,\"nonce\":7,\"node\":\"n1\",\"below\":3,\"results\":[[3,0,{}],[4,20]]}"
   static const char *const good[] = {
       "[]",
@@ -372,9 +369,8 @@ static void check_listing(const struct run *r)
   }
 }
 
-static void test_model(void **state)
+TEST(test_model)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 8; seed++) {
     struct run r = {.replay = sessions_new(), .fresh = sessions_new()};
     prng_init(&r.prng, seed);
@@ -402,15 +398,4 @@ static void test_model(void **state)
     sessions_free(r.fresh);
     free(r.model.kept);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_life),
-      cmocka_unit_test(test_window),
-      cmocka_unit_test(test_decode_refuses),
-      cmocka_unit_test(test_model),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define OBJECTS 500
 
@@ -22,9 +22,8 @@ static void check(const struct object *o)
   }
 }
 
-static void test_random_resizing_keeps_contents(void **state)
+TEST(test_random_resizing_keeps_contents)
 {
-  (void)state;
   struct script_alloc a;
   struct object objects[OBJECTS] = {{0}};
   struct prng p;
@@ -50,12 +49,4 @@ static void test_random_resizing_keeps_contents(void **state)
     script_alloc_realloc(&a, objects[i].at, objects[i].size, 0);
   }
   script_alloc_free(&a);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_random_resizing_keeps_contents),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

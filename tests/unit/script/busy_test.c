@@ -1,7 +1,7 @@
 /* Who holds the loop, and what becomes of it when the process is to end. */
 #include "raft_world.h"
 
-static void test_who_it_is(void **state)
+TEST_IN(setup, teardown, test_who_it_is)
 {
   struct world *w = *state;
   load(w, "assert(interrupt() == 'the main chunk')\n"
@@ -23,7 +23,7 @@ static void test_who_it_is(void **state)
   expect(w, "\"type\":\"a type that is longer than there is room for\"", "\"who\":\"the handler for \\\"a type that i\\\"\"");
 }
 
-static void test_what_is_in_the_way_of_the_end_is_stopped(void **state)
+TEST_IN(setup, teardown, test_what_is_in_the_way_of_the_end_is_stopped)
 {
   static const char *const endless[] = {
       "interrupt(true) while true do end",
@@ -53,7 +53,7 @@ static void test_what_is_in_the_way_of_the_end_is_stopped(void **state)
 }
 
 /* Their end would be a result on one replica alone, or a failure of the script's. */
-static void test_a_state_machine_and_on_init_go_on(void **state)
+TEST_IN(setup, teardown, test_a_state_machine_and_on_init_go_on)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { apply = function() interrupt(true) local n = 0 for i = 1, 1000 do n = n + 1 end return n end }\n"
@@ -63,14 +63,4 @@ static void test_a_state_machine_and_on_init_go_on(void **state)
   init(w, "[\"n1\"]");
   expect(w, "\"type\":\"x\"", "\"n\":1000,\"ready\":true");
   assert_int_equal(occurrences(&w->env.log, "apply does not let the process end, at:"), 1);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_who_it_is, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_what_is_in_the_way_of_the_end_is_stopped, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_state_machine_and_on_init_go_on, setup, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

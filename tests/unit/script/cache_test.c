@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
 #include "script/script.h"
+#include "test.h"
 
 static char path[64];
 
@@ -70,9 +70,8 @@ static uint64_t run(struct script_cache *cache, struct buf *said)
   return loaded;
 }
 
-static void test_compiled_is_as_source(void **state)
+TEST_IN(setup, teardown, test_compiled_is_as_source)
 {
-  (void)state;
   static const char *const sources[] = {
       ("#!/usr/bin/env vortex-lua\nlocal v = require 'vortex'\nprint(debug.getinfo(1, 'S').source, debug.getinfo(1, 'l').currentline)\n"
        "print(debug.getinfo(v.on, 'S').what, debug.getinfo(require 'vortex.set'.new or print, 'S').source)"),
@@ -97,9 +96,8 @@ static void test_compiled_is_as_source(void **state)
   buf_free(&cached);
 }
 
-static void test_a_state_cannot_tell_whether_the_chunk_was_there(void **state)
+TEST_IN(setup, teardown, test_a_state_cannot_tell_whether_the_chunk_was_there)
 {
-  (void)state;
   write_script("local v = require 'vortex'\nlocal kv = v.kv('lin-kv')\nv.on('x', function() return {} end)");
   struct script_cache *cache = script_cache_new();
   struct buf said = {0};
@@ -113,9 +111,8 @@ static void test_a_state_cannot_tell_whether_the_chunk_was_there(void **state)
   script_cache_free(cache);
 }
 
-static void test_a_file_is_read_once(void **state)
+TEST_IN(setup, teardown, test_a_file_is_read_once)
 {
-  (void)state;
   write_script("print 'one'");
   struct script_cache *cache = script_cache_new();
   struct buf said = {0};
@@ -129,9 +126,8 @@ static void test_a_file_is_read_once(void **state)
   script_cache_free(cache);
 }
 
-static void test_an_error_is_not_kept(void **state)
+TEST_IN(setup, teardown, test_an_error_is_not_kept)
 {
-  (void)state;
   write_script("local x = = 1");
   struct script_cache *cache = script_cache_new();
   struct buf said = {0};
@@ -142,15 +138,4 @@ static void test_an_error_is_not_kept(void **state)
   assert_string_equal(said.data, "mended\n");
   buf_free(&said);
   script_cache_free(cache);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_compiled_is_as_source, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_state_cannot_tell_whether_the_chunk_was_there, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_file_is_read_once, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_an_error_is_not_kept, setup, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 
 /* ---- what a state machine may not do ---- */
 
-static void test_guards(void **state)
+TEST_IN(setup, teardown, test_guards)
 {
   static const struct {
     const char *code, *message;
@@ -93,7 +93,7 @@ static void test_guards(void **state)
   }
 }
 
-static void test_the_other_functions_are_guarded_too(void **state)
+TEST_IN(setup, teardown, test_the_other_functions_are_guarded_too)
 {
   struct world *w = *state;
   load(w, "v.raft { name = 'a', apply = print, init = function() return { os.time() } end }\n"
@@ -113,7 +113,7 @@ static void test_the_other_functions_are_guarded_too(void **state)
   assert_int_equal(occurrences(&w->env.log, "error in restore: "), 1);
 }
 
-static void test_what_a_state_machine_may_do(void **state)
+TEST_IN(setup, teardown, test_what_a_state_machine_may_do)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { apply = function(state, op)\n"
@@ -139,7 +139,7 @@ static void test_what_a_state_machine_may_do(void **state)
 }
 
 /* table.sort takes pivots from it, and so the order of what compares equal. */
-static void test_the_libraries_clock_stands_still(void **state)
+TEST_IN(setup, teardown, test_the_libraries_clock_stands_still)
 {
 #ifndef __linux__
   skip();
@@ -155,7 +155,7 @@ static void test_the_libraries_clock_stands_still(void **state)
   expect(w, "\"type\":\"outside\"", "\"goes\":true");
 }
 
-static void test_deep_recursion_is_a_result(void **state)
+TEST_IN(setup, teardown, test_deep_recursion_is_a_result)
 {
   struct world *w = *state;
   load(w, "local function f() return 1 + f() end\n"
@@ -186,7 +186,7 @@ static void test_deep_recursion_is_a_result(void **state)
 
 /* ---- what stops the node ---- */
 
-static void test_a_runaway_stops_the_node(void **state)
+TEST_IN(setup, teardown, test_a_runaway_stops_the_node)
 {
   static const char *const endless[] = {
       "while true do end",
@@ -214,7 +214,7 @@ static void test_a_runaway_stops_the_node(void **state)
 }
 
 /* In the real world nobody counts: the watchdog finds it, and it gets a few seconds more. */
-static void test_a_runaway_that_the_watchdog_finds_stops_the_node(void **state)
+TEST_IN(setup, teardown, test_a_runaway_that_the_watchdog_finds_stops_the_node)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { apply = function(_, op)\n"
@@ -231,7 +231,7 @@ static void test_a_runaway_that_the_watchdog_finds_stops_the_node(void **state)
   assert_int_equal(occurrences(&w->env.log, "stopped: apply does not end"), 1);
 }
 
-static void test_want_of_memory_stops_the_node(void **state)
+TEST_IN(setup, teardown, test_want_of_memory_stops_the_node)
 {
   static const char *const greedy[] = {
       "local s = 'x' while true do s = s .. s end",
@@ -269,7 +269,7 @@ static void test_want_of_memory_stops_the_node(void **state)
   "  apply = function(s, op) s.log[#s.log + 1] = op s.by_id[op.id] = { op.x / 2, bytes = '\\xff', [0.5] = op.x } return #s.log end,\n"     \
   "}\n"
 
-static void test_a_state_goes_from_one_replica_to_another(void **state)
+TEST_IN(setup, teardown, test_a_state_goes_from_one_replica_to_another)
 {
   struct world *w = *state;
   load(w, KEEPER);
@@ -306,7 +306,7 @@ static void test_a_state_goes_from_one_replica_to_another(void **state)
   teardown((void **)&other);
 }
 
-static void test_snapshots_of_the_scripts_own(void **state)
+TEST_IN(setup, teardown, test_snapshots_of_the_scripts_own)
 {
   struct world *w = *state;
   load(w, "v.raft {\n"
@@ -327,7 +327,7 @@ static void test_snapshots_of_the_scripts_own(void **state)
   buf_free(&kept);
 }
 
-static void test_a_state_that_cannot_be_kept_is_said_once(void **state)
+TEST_IN(setup, teardown, test_a_state_that_cannot_be_kept_is_said_once)
 {
   struct world *w = *state;
   load(w, "v.raft { apply = function(s, op) if op.fix then s.list = nil else s.list = { 1, { fn = print } } end end }");
@@ -347,31 +347,11 @@ static void test_a_state_that_cannot_be_kept_is_said_once(void **state)
   buf_free(&out);
 }
 
-static void test_damaged_snapshots_are_refused(void **state)
+TEST_IN(setup, teardown, test_damaged_snapshots_are_refused)
 {
   struct world *w = *state;
   load(w, KEEPER);
   assert_int_not_equal(w->behavior.restore(w->script, w->script->groups, SLICE("{1,2")), 0);
   assert_int_equal(occurrences(&w->env.log, "restore: "), 2); /* with its traceback, and what follows from it */
   assert_int_equal(occurrences(&w->env.log, "the snapshot is damaged: byte 4: unexpected end"), 2);
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-  const struct CMUnitTest tests[] = {
-      T(test_guards),
-      T(test_the_other_functions_are_guarded_too),
-      T(test_what_a_state_machine_may_do),
-      T(test_the_libraries_clock_stands_still),
-      T(test_deep_recursion_is_a_result),
-      T(test_a_runaway_stops_the_node),
-      T(test_a_runaway_that_the_watchdog_finds_stops_the_node),
-      T(test_want_of_memory_stops_the_node),
-      T(test_a_state_goes_from_one_replica_to_another),
-      T(test_snapshots_of_the_scripts_own),
-      T(test_a_state_that_cannot_be_kept_is_said_once),
-      T(test_damaged_snapshots_are_refused),
-  };
-  return cmocka_run_group_tests_name("script.machine", tests, NULL, NULL);
 }

@@ -177,7 +177,7 @@ static const char *const endless[] = {
     "local s = setmetatable({}, { __tostring = function() while true do end end }) error(s)",
 };
 
-static void test_what_runs_without_end_is_stopped(void **state)
+TEST_IN(setup, teardown, test_what_runs_without_end_is_stopped)
 {
   for (size_t i = 0; i < sizeof endless / sizeof *endless; i++) {
     struct world *w = *state;
@@ -213,7 +213,7 @@ static void test_what_runs_without_end_is_stopped(void **state)
   assert_int_equal(load(w, "", LIMIT), 0);
 }
 
-static void test_a_stopped_handler_answers_with_a_crash(void **state)
+TEST_IN(setup, teardown, test_a_stopped_handler_answers_with_a_crash)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\nv.on('x', function() while true do end end)", LIMIT), 0);
@@ -222,7 +222,7 @@ static void test_a_stopped_handler_answers_with_a_crash(void **state)
   expect_part(&w->env.out, "\"code\":13,\"text\":\"stopped: this handler has run 100,000 instructions without a pause\"");
 }
 
-static void test_loading_and_timers_are_limited(void **state)
+TEST_IN(setup, teardown, test_loading_and_timers_are_limited)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "while true do end", LIMIT), -1);
@@ -237,7 +237,7 @@ static void test_loading_and_timers_are_limited(void **state)
   expect_part(&w->env.log, "stopped: this timer has run");
 }
 
-static void test_a_pause_begins_a_new_piece_of_work(void **state)
+TEST_IN(setup, teardown, test_a_pause_begins_a_new_piece_of_work)
 {
   struct world *w = *state;
   assert_int_equal(load(w,
@@ -258,7 +258,7 @@ static void test_a_pause_begins_a_new_piece_of_work(void **state)
 
 #define TEN "1, 1, 1, 1, 1, 1, 1, 1, 1, 1, "
 
-static void test_a_handler_that_takes_all_memory_fails_alone(void **state)
+TEST_IN(setup, teardown, test_a_handler_that_takes_all_memory_fails_alone)
 {
   static const char *const greedy[] = {
       "local t = {} while true do t[#t + 1] = {} end",
@@ -290,7 +290,7 @@ static void test_a_handler_that_takes_all_memory_fails_alone(void **state)
   assert_int_equal(load(w, "", 0), 0);
 }
 
-static void test_a_service_that_keeps_everything_ends_as_a_failure(void **state)
+TEST_IN(setup, teardown, test_a_service_that_keeps_everything_ends_as_a_failure)
 {
   for (size_t left = 0; left < 400; left += 16) { /* wherever the end of memory is met */
     struct world *w = *state;
@@ -318,7 +318,7 @@ static void test_a_service_that_keeps_everything_ends_as_a_failure(void **state)
 
 /* ---- without a node ---- */
 
-static void test_a_script_without_a_node_can_print(void **state)
+TEST_IN(setup, teardown, test_a_script_without_a_node_can_print)
 {
   struct world *w = *state;
   create(w,
@@ -336,7 +336,7 @@ static void test_a_script_without_a_node_can_print(void **state)
   }
 }
 
-static void test_a_script_without_log_drops_it(void **state)
+TEST_IN(setup, teardown, test_a_script_without_log_drops_it)
 {
   struct world *w = *state;
   create(w, "", 0);
@@ -345,7 +345,7 @@ static void test_a_script_without_log_drops_it(void **state)
   assert_int_equal(luaL_dostring(script_lua(w->script), "print 'x' io.write 'y' warn 'z'"), 0);
 }
 
-static void test_abandoning_runs_no_finaliser(void **state)
+TEST_IN(setup, teardown, test_abandoning_runs_no_finaliser)
 {
   struct world *w = *state;
   assert_int_equal(load(w,
@@ -361,7 +361,7 @@ static void test_abandoning_runs_no_finaliser(void **state)
 }
 
 #ifdef __linux__
-static void test_the_clock_can_be_frozen(void **state)
+TEST_IN(setup, teardown, test_the_clock_can_be_frozen)
 {
   struct world *w = *state;
   assert_true(time(NULL) > 1000000000);
@@ -375,22 +375,3 @@ static void test_the_clock_can_be_frozen(void **state)
   expect_part(&w->unattached, "4000000000\n");
 }
 #endif
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_what_runs_without_end_is_stopped, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_stopped_handler_answers_with_a_crash, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_loading_and_timers_are_limited, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_pause_begins_a_new_piece_of_work, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_handler_that_takes_all_memory_fails_alone, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_service_that_keeps_everything_ends_as_a_failure, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_script_without_a_node_can_print, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_script_without_log_drops_it, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_abandoning_runs_no_finaliser, setup, teardown),
-#ifdef __linux__
-      cmocka_unit_test_setup_teardown(test_the_clock_can_be_frozen, setup, teardown),
-#endif
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -20,7 +20,7 @@
 
 /* ---- proposals ---- */
 
-static void test_a_proposal_is_applied_and_answered(void **state)
+TEST_IN(setup, teardown, test_a_proposal_is_applied_and_answered)
 {
   struct world *w = *state;
   load(w, COUNTER);
@@ -31,7 +31,7 @@ static void test_a_proposal_is_applied_and_answered(void **state)
   expect(w, "\"type\":\"get\"", "\"type\":\"get_ok\",\"n\":7");
 }
 
-static void test_errors_of_apply_are_results(void **state)
+TEST_IN(setup, teardown, test_errors_of_apply_are_results)
 {
   struct world *w = *state;
   load(w, COUNTER);
@@ -49,7 +49,7 @@ static void test_errors_of_apply_are_results(void **state)
   expect(w, "\"type\":\"add\",\"by\":1", "\"n\":1");
 }
 
-static void test_what_cannot_be_encoded_is_not_proposed(void **state)
+TEST_IN(setup, teardown, test_what_cannot_be_encoded_is_not_proposed)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { apply = function() end }\n"
@@ -62,7 +62,7 @@ static void test_what_cannot_be_encoded_is_not_proposed(void **state)
   expect(w, "\"type\":\"z\"", "timeout: a time in seconds, 0 or more, expected");
 }
 
-static void test_scalars_may_be_commands_and_results(void **state)
+TEST_IN(setup, teardown, test_scalars_may_be_commands_and_results)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { apply = function(state, op) if op == v.null then return v.null end return op end }\n"
@@ -80,7 +80,7 @@ static void test_scalars_may_be_commands_and_results(void **state)
 }
 
 /* Nobody shares a table with the state: neither who proposed the command, nor who got the result. */
-static void test_commands_and_results_are_copies(void **state)
+TEST_IN(setup, teardown, test_commands_and_results_are_copies)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { apply = function(state, op) state.last = op return op end }\n"
@@ -94,7 +94,7 @@ static void test_commands_and_results_are_copies(void **state)
   expect(w, "\"type\":\"x\"", "\"kept\":1,\"same\":false");
 }
 
-static void test_without_a_majority(void **state)
+TEST_IN(setup, teardown, test_without_a_majority)
 {
   struct world *w = *state;
   load(w, COUNTER
@@ -113,7 +113,7 @@ static void test_without_a_majority(void **state)
   assert_int_equal(occurrences(&w->env.out, "\"type\":\"try_get_ok\",\"d\":true,\"e\":11"), 1);
 }
 
-static void test_operations_want_a_task(void **state)
+TEST_IN(setup, teardown, test_operations_want_a_task)
 {
   struct world *w = *state;
   load(w,
@@ -128,7 +128,7 @@ static void test_operations_want_a_task(void **state)
 
 /* ---- reads ---- */
 
-static void test_reads(void **state)
+TEST_IN(setup, teardown, test_reads)
 {
   struct world *w = *state;
   load(
@@ -161,7 +161,7 @@ static void test_reads(void **state)
   "  apply = print,\n"                                                                                                                     \
   "}\n"
 
-static void test_reads_that_write_stop_the_node(void **state)
+TEST_IN(setup, teardown, test_reads_that_write_stop_the_node)
 {
   static const char *const writers[] = {
       "s.n = 2",
@@ -198,7 +198,7 @@ static void test_reads_that_write_stop_the_node(void **state)
 }
 
 /* Not each read is looked at then. */
-static void test_reads_that_write_to_a_large_state_are_found(void **state)
+TEST_IN(setup, teardown, test_reads_that_write_to_a_large_state_are_found)
 {
   struct world *w = *state;
   load(w, "local raft = v.raft { init = function() local s = {} for i = 1, 1000 do s[i] = i end return s end, apply = print }\n"
@@ -212,7 +212,7 @@ static void test_reads_that_write_to_a_large_state_are_found(void **state)
   assert_int_equal(reads, 9); /* 2,000 fields for the first, 256 for each */
 }
 
-static void test_reads_may_do_what_leaves_the_state_alone(void **state)
+TEST_IN(setup, teardown, test_reads_may_do_what_leaves_the_state_alone)
 {
   struct world *w = *state;
   load(w, READER "local seen = 0\n"
@@ -234,7 +234,7 @@ static void test_reads_may_do_what_leaves_the_state_alone(void **state)
 
 /* ---- looks ---- */
 
-static void test_status_and_changes(void **state)
+TEST_IN(setup, teardown, test_status_and_changes)
 {
   struct world *w = *state;
   load(w, COUNTER "local seen = v.array {}\n"
@@ -250,7 +250,7 @@ static void test_status_and_changes(void **state)
   assert_int_equal(occurrences(&w->env.out, "\"seen\":[\"leader\"]"), 1);
 }
 
-static void test_changes_of_members(void **state)
+TEST_IN(setup, teardown, test_changes_of_members)
 {
   struct world *w = *state;
   load(w, COUNTER
@@ -267,7 +267,7 @@ static void test_changes_of_members(void **state)
   expect(w, "\"type\":\"transfer\"", "\"ok\":true");
 }
 
-static void test_several_groups(void **state)
+TEST_IN(setup, teardown, test_several_groups)
 {
   struct world *w = *state;
   load(w, "local a = v.raft { name = 'a', apply = function(s, x) s.x = x end }\n"
@@ -287,7 +287,7 @@ static void test_several_groups(void **state)
 
 /* ---- the step model ---- */
 
-static void test_committed_entries_come_to_step(void **state)
+TEST_IN(setup, teardown, test_committed_entries_come_to_step)
 {
   struct world *w = *state;
   load(w, "return {\n"
@@ -321,7 +321,7 @@ static void test_committed_entries_come_to_step(void **state)
   buf_free(&out);
 }
 
-static void test_a_request_may_fail(void **state)
+TEST_IN(setup, teardown, test_a_request_may_fail)
 {
   struct world *w = *state;
   load(w, "return {\n"
@@ -341,7 +341,7 @@ static void test_a_request_may_fail(void **state)
   expect_part(&w->env.out, "\"code\":11,\"entry\":\"entry\"");
 }
 
-static void test_snapshots_of_a_service(void **state)
+TEST_IN(setup, teardown, test_snapshots_of_a_service)
 {
   struct world *w = *state;
   load(w, "return {\n"
@@ -361,37 +361,11 @@ static void test_snapshots_of_a_service(void **state)
   buf_free(&out);
 }
 
-static void test_no_group_without_being_asked(void **state)
+TEST_IN(setup, teardown, test_no_group_without_being_asked)
 {
   struct world *w = *state;
   load(w, "return { step = function(self, event, network) if event.kind == 'message' then network.raft:request {} end end }");
   assert_null(w->script->groups);
   init(w, "[\"n1\"]");
   expect(w, "\"type\":\"x\"", "network.raft: there is no Raft group: the service has no `raft = true`");
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-  const struct CMUnitTest tests[] = {
-      T(test_a_proposal_is_applied_and_answered),
-      T(test_errors_of_apply_are_results),
-      T(test_what_cannot_be_encoded_is_not_proposed),
-      T(test_scalars_may_be_commands_and_results),
-      T(test_commands_and_results_are_copies),
-      T(test_without_a_majority),
-      T(test_operations_want_a_task),
-      T(test_reads),
-      T(test_reads_that_write_stop_the_node),
-      T(test_reads_that_write_to_a_large_state_are_found),
-      T(test_reads_may_do_what_leaves_the_state_alone),
-      T(test_status_and_changes),
-      T(test_changes_of_members),
-      T(test_several_groups),
-      T(test_committed_entries_come_to_step),
-      T(test_a_request_may_fail),
-      T(test_snapshots_of_a_service),
-      T(test_no_group_without_being_asked),
-  };
-  return cmocka_run_group_tests_name("script.raft", tests, NULL, NULL);
 }

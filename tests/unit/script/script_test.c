@@ -74,21 +74,21 @@ static void ask(struct world *w, const char *type)
   receive(w, line);
 }
 
-static void test_load_errors(void **state)
+TEST_IN(setup, teardown, test_load_errors)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local x =\n= 1"), -1);
   expect_part(&w->env.log, ":2: unexpected symbol");
 }
 
-static void test_a_load_error_has_a_traceback(void **state)
+TEST_IN(setup, teardown, test_a_load_error_has_a_traceback)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local function f() error 'boom' end\nf()"), -1);
   expect_part(&w->env.log, ":1: boom\nstack traceback:");
 }
 
-static void test_spawned_tasks_run_in_order_after_the_current_one(void **state)
+TEST_IN(setup, teardown, test_spawned_tasks_run_in_order_after_the_current_one)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\n"
@@ -107,7 +107,7 @@ static void test_spawned_tasks_run_in_order_after_the_current_one(void **state)
   expect_part(&w->env.out, "\"order\":[0,1,2,3,10,20,30]");
 }
 
-static void test_every_does_not_overlap_and_can_be_cancelled(void **state)
+TEST_IN(setup, teardown, test_every_does_not_overlap_and_can_be_cancelled)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\n"
@@ -127,7 +127,7 @@ static void test_every_does_not_overlap_and_can_be_cancelled(void **state)
   expect_part(&w->env.out, "\"runs\":2");
 }
 
-static void test_a_timer_that_raises_goes_on(void **state)
+TEST_IN(setup, teardown, test_a_timer_that_raises_goes_on)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\nlocal n = 0\n"
@@ -140,7 +140,7 @@ static void test_a_timer_that_raises_goes_on(void **state)
   expect_part(&w->env.log, "tick 2");
 }
 
-static void test_tasks_that_wait_at_the_end_are_told(void **state)
+TEST_IN(setup, teardown, test_tasks_that_wait_at_the_end_are_told)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\n"
@@ -155,7 +155,7 @@ static void test_tasks_that_wait_at_the_end_are_told(void **state)
   assert_int_equal(node_state(w->node), NODE_STOPPED);
 }
 
-static void test_an_init_cut_short_by_the_end_is_no_failure(void **state)
+TEST_IN(setup, teardown, test_an_init_cut_short_by_the_end_is_no_failure)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\nv.on_init(function() v.rpc('n2', { type = 'held' }) end)"), 0);
@@ -168,7 +168,7 @@ static void test_an_init_cut_short_by_the_end_is_no_failure(void **state)
   assert_null(strstr(w->env.out.data, "held")); /* its RPC has failed: nobody would hear the reply */
 }
 
-static void test_an_init_that_raises_at_the_end_is_logged(void **state)
+TEST_IN(setup, teardown, test_an_init_that_raises_at_the_end_is_logged)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\nv.on_init(function() v.sleep(0.3) local x x.y = 1 end)"), 0);
@@ -179,7 +179,7 @@ static void test_an_init_that_raises_at_the_end_is_logged(void **state)
   expect_part(&w->env.log, "error in on_init");
 }
 
-static void test_an_init_that_raises_is_a_failure(void **state)
+TEST_IN(setup, teardown, test_an_init_that_raises_is_a_failure)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\nv.on_init(function() v.sleep(1) error 'no' end)"), 0);
@@ -191,7 +191,7 @@ static void test_an_init_that_raises_is_a_failure(void **state)
   expect_part(&w->env.log, "error in on_init");
 }
 
-static void test_a_task_of_the_pool_is_clean(void **state)
+TEST_IN(setup, teardown, test_a_task_of_the_pool_is_clean)
 {
   struct world *w = *state;
   /* With 200 arguments a level the stack overflows soon: tracebacks of many levels take long. */
@@ -215,7 +215,7 @@ static void test_a_task_of_the_pool_is_clean(void **state)
 }
 
 /* vortex.id, ids and peers: whatever the script does with the module, they are there once init has arrived. */
-static void test_identity(void **state)
+TEST_IN(setup, teardown, test_identity)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\n"
@@ -232,7 +232,7 @@ static void test_identity(void **state)
   expect_part(&w->env.out, "\"ids\":[\"other\"],\"none\":\"nil\",\"peers\":[\"n2\"]");
 }
 
-static void test_identity_in_a_loop_over_the_module(void **state)
+TEST_IN(setup, teardown, test_identity_in_a_loop_over_the_module)
 {
   struct world *w = *state;
   assert_int_equal(load(w,
@@ -251,7 +251,7 @@ static void test_identity_in_a_loop_over_the_module(void **state)
   expect_part(&w->env.out, "\"all\":true,\"more\":3");
 }
 
-static void test_identity_under_a_metatable_of_the_script(void **state)
+TEST_IN(setup, teardown, test_identity_under_a_metatable_of_the_script)
 {
   struct world *w = *state;
   assert_int_equal(load(w,
@@ -301,7 +301,7 @@ static const char *const hostile[] = {
     "v.on('x', function() local t = {} local top = t for _ = 1, 520 do t.t = {} t = t.t end return { t = top } end)",
 };
 
-static void test_nothing_a_script_does_stops_the_node(void **state)
+TEST_IN(setup, teardown, test_nothing_a_script_does_stops_the_node)
 {
   for (size_t i = 0; i < sizeof hostile / sizeof *hostile; i++) {
     struct world *w = *state;
@@ -327,7 +327,7 @@ static void test_nothing_a_script_does_stops_the_node(void **state)
 
 /* While a copy of the process is at work the collector stands still, unless too much garbage comes together; and not if the script has
  * chosen a pace of its own. */
-static void test_collector_waits_for_a_copy(void **state)
+TEST_IN(setup, teardown, test_collector_waits_for_a_copy)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex'\n"
@@ -363,7 +363,7 @@ static void test_collector_waits_for_a_copy(void **state)
 }
 
 /* The watchdog asks whoever runs where it is. Nobody does, since C holds the loop: then a task is made, which inherits the question. */
-static void test_watchdog_asks_a_thread_that_makes_others(void **state)
+TEST_IN(setup, teardown, test_watchdog_asks_a_thread_that_makes_others)
 {
   struct world *w = *state;
   assert_int_equal(load(w, "local v = require 'vortex' v.on('x', function(msg) v.sleep(1) return { list = { 1, 2, 3 } } end)"), 0);
@@ -376,27 +376,4 @@ static void test_watchdog_asks_a_thread_that_makes_others(void **state)
   }
   pass(w, 2000);
   expect_part(&w->env.out, "\"list\":[1,2,3]");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_load_errors, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_load_error_has_a_traceback, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_spawned_tasks_run_in_order_after_the_current_one, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_every_does_not_overlap_and_can_be_cancelled, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_timer_that_raises_goes_on, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_tasks_that_wait_at_the_end_are_told, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_an_init_cut_short_by_the_end_is_no_failure, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_an_init_that_raises_at_the_end_is_logged, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_an_init_that_raises_is_a_failure, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_nothing_a_script_does_stops_the_node, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_collector_waits_for_a_copy, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_watchdog_asks_a_thread_that_makes_others, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_a_task_of_the_pool_is_clean, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_identity, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_identity_in_a_loop_over_the_module, setup, teardown),
-      cmocka_unit_test_setup_teardown(test_identity_under_a_metatable_of_the_script, setup, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

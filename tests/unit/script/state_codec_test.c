@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmocka_all.h"
 #include "script/codec.h"
 #include "script/script.h"
+#include "test.h"
 
 struct world {
   struct script *script;
@@ -76,7 +76,7 @@ static int decode(struct world *w, const char *text, size_t len, struct state_er
   return result;
 }
 
-static void test_values_and_their_texts(void **state)
+TEST_IN(setup, teardown, test_values_and_their_texts)
 {
   static const struct {
     const char *expression, *text;
@@ -129,7 +129,7 @@ static void test_values_and_their_texts(void **state)
   }
 }
 
-static void test_types_survive(void **state)
+TEST_IN(setup, teardown, test_types_survive)
 {
   struct world *w = *state;
   struct state_error error;
@@ -143,7 +143,7 @@ static void test_types_survive(void **state)
   assert_true(lua_toboolean(w->L, 1));
 }
 
-static void test_every_bit_of_a_nan_survives(void **state)
+TEST_IN(setup, teardown, test_every_bit_of_a_nan_survives)
 {
   static const uint64_t nans[] = {0x7ff8000000000000, 0xfff8000000000000, 0x7ff0000000000001, 0xfff8000000abcdef};
   struct world *w = *state;
@@ -161,7 +161,7 @@ static void test_every_bit_of_a_nan_survives(void **state)
 }
 
 /* Tables that were filled in other orders, had other keys meanwhile, and keep their elements elsewhere. */
-static void test_equal_states_have_equal_bytes(void **state)
+TEST_IN(setup, teardown, test_equal_states_have_equal_bytes)
 {
   static const char *const same[] = {
       "local t = {} for i = 1, 100 do t[i] = i t['k' .. i] = i end return t",
@@ -181,7 +181,7 @@ static void test_equal_states_have_equal_bytes(void **state)
   free(first);
 }
 
-static void test_large_states(void **state)
+TEST_IN(setup, teardown, test_large_states)
 {
   struct world *w = *state;
   struct state_error error;
@@ -192,7 +192,7 @@ static void test_large_states(void **state)
   free(first);
 }
 
-static void test_what_cannot_be_kept_is_named(void **state)
+TEST_IN(setup, teardown, test_what_cannot_be_kept_is_named)
 {
   static const struct {
     const char *expression, *message;
@@ -225,7 +225,7 @@ static void test_what_cannot_be_kept_is_named(void **state)
   }
 }
 
-static void test_long_paths_are_cut(void **state)
+TEST_IN(setup, teardown, test_long_paths_are_cut)
 {
   struct world *w = *state;
   struct state_error error;
@@ -235,7 +235,7 @@ static void test_long_paths_are_cut(void **state)
   assert_string_equal(error.text + strlen(error.text) - 3, "...");
 }
 
-static void test_other_texts_are_refused(void **state)
+TEST_IN(setup, teardown, test_other_texts_are_refused)
 {
   static const char *const bad[] = {
       "",
@@ -314,7 +314,7 @@ static void test_other_texts_are_refused(void **state)
   }
 }
 
-static void test_the_depth_of_texts_is_limited(void **state)
+TEST_IN(setup, teardown, test_the_depth_of_texts_is_limited)
 {
   struct world *w = *state;
   struct state_error error;
@@ -334,7 +334,7 @@ static void test_the_depth_of_texts_is_limited(void **state)
 }
 
 /* Every beginning of a text is refused, and every change of one byte is refused or is the text of another value. */
-static void test_damaged_texts(void **state)
+TEST_IN(setup, teardown, test_damaged_texts)
 {
   struct world *w = *state;
   struct state_error error;
@@ -357,22 +357,4 @@ static void test_damaged_texts(void **state)
     whole[i] = was;
   }
   free(whole);
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-  const struct CMUnitTest tests[] = {
-      T(test_values_and_their_texts),
-      T(test_types_survive),
-      T(test_every_bit_of_a_nan_survives),
-      T(test_equal_states_have_equal_bytes),
-      T(test_large_states),
-      T(test_what_cannot_be_kept_is_named),
-      T(test_long_paths_are_cut),
-      T(test_other_texts_are_refused),
-      T(test_the_depth_of_texts_is_limited),
-      T(test_damaged_texts),
-  };
-  return cmocka_run_group_tests_name("script.image", tests, NULL, NULL);
 }

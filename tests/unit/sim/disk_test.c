@@ -5,7 +5,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   SECTOR = SIM_SECTOR_BYTES,
@@ -278,9 +278,8 @@ static void crash_after(uint64_t seed, int steps, uint32_t sync_failure_ppm)
   close_world(&w);
 }
 
-static void damage_is_in_every_sector_that_was_written(void **state)
+TEST(damage_is_in_every_sector_that_was_written)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, &usual);
   write_bytes(&w, 1, 0, 700);
@@ -297,9 +296,8 @@ static void damage_is_in_every_sector_that_was_written(void **state)
   close_world(&w);
 }
 
-static void a_crash_leaves_what_fates_of_unsynced_writes_explain(void **state)
+TEST(a_crash_leaves_what_fates_of_unsynced_writes_explain)
 {
-  (void)state;
   for (uint64_t seed = 0; seed < SEEDS; seed++) {
     for (int steps = 0; steps <= STEPS; steps++) {
       crash_after(seed, steps, 0);
@@ -307,9 +305,8 @@ static void a_crash_leaves_what_fates_of_unsynced_writes_explain(void **state)
   }
 }
 
-static void so_does_a_crash_after_failed_syncs(void **state)
+TEST(so_does_a_crash_after_failed_syncs)
 {
-  (void)state;
   for (uint64_t seed = 0; seed < SEEDS; seed++) {
     for (int steps = 0; steps <= STEPS; steps += 3) {
       crash_after(seed, steps, 300000);
@@ -319,9 +316,8 @@ static void so_does_a_crash_after_failed_syncs(void **state)
 
 /* ---- each fate occurs ---- */
 
-static void an_unsynced_write_is_kept_torn_or_lost(void **state)
+TEST(an_unsynced_write_is_kept_torn_or_lost)
 {
-  (void)state;
   for (int under_way = 0; under_way < 2; under_way++) {
     unsigned sizes[FILE_MAX / SECTOR + 1] = {0}; /* by whole sectors */
     for (uint64_t seed = 0; seed < 400; seed++) {
@@ -344,9 +340,8 @@ static void an_unsynced_write_is_kept_torn_or_lost(void **state)
   }
 }
 
-static void a_later_write_may_survive_an_earlier_one(void **state)
+TEST(a_later_write_may_survive_an_earlier_one)
 {
-  (void)state;
   unsigned seen[2][2] = {{0}};
   for (uint64_t seed = 0; seed < 400; seed++) {
     struct world w;
@@ -368,9 +363,8 @@ static void a_later_write_may_survive_an_earlier_one(void **state)
   assert_in_range(seen[1][1], 60, 220);
 }
 
-static void after_a_failed_sync_no_later_one_helps(void **state)
+TEST(after_a_failed_sync_no_later_one_helps)
 {
-  (void)state;
   unsigned lost = 0;
   for (uint64_t seed = 0; seed < 200; seed++) {
     struct world w;
@@ -401,9 +395,8 @@ static void after_a_failed_sync_no_later_one_helps(void **state)
 
 /* ---- what a sync covers ---- */
 
-static void a_sync_covers_only_what_had_completed_when_it_was_asked_for(void **state)
+TEST(a_sync_covers_only_what_had_completed_when_it_was_asked_for)
 {
-  (void)state;
   unsigned late_ones_lost = 0;
   for (uint64_t seed = 0; seed < 100; seed++) {
     struct world w;
@@ -425,9 +418,8 @@ static void a_sync_covers_only_what_had_completed_when_it_was_asked_for(void **s
   assert_in_range(late_ones_lost, 20, 80);
 }
 
-static void a_killed_process_leaves_the_cache_behind(void **state)
+TEST(a_killed_process_leaves_the_cache_behind)
 {
-  (void)state;
   unsigned under_way_lost = 0;
   for (uint64_t seed = 0; seed < 50; seed++) {
     struct world w;
@@ -460,9 +452,8 @@ static void a_killed_process_leaves_the_cache_behind(void **state)
 
 /* ---- space, removal, holding ---- */
 
-static void a_full_disk_refuses_what_would_grow_beyond_it(void **state)
+TEST(a_full_disk_refuses_what_would_grow_beyond_it)
 {
-  (void)state;
   struct world w;
   struct sim_disk_config config = usual;
   config.capacity_bytes = 1000;
@@ -490,9 +481,8 @@ static void a_full_disk_refuses_what_would_grow_beyond_it(void **state)
   close_world(&w);
 }
 
-static void reads_end_at_the_end(void **state)
+TEST(reads_end_at_the_end)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, &usual);
   char bytes[8] = "xxxxxxx";
@@ -510,9 +500,8 @@ static void reads_end_at_the_end(void **state)
   close_world(&w);
 }
 
-static void a_removed_file_stays_away(void **state)
+TEST(a_removed_file_stays_away)
 {
-  (void)state;
   unsigned gone = 0;
   for (uint64_t seed = 0; seed < 100; seed++) {
     struct world w;
@@ -542,9 +531,8 @@ static void a_removed_file_stays_away(void **state)
   assert_in_range(gone, 10, 40);
 }
 
-static void while_held_nobody_is_told(void **state)
+TEST(while_held_nobody_is_told)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, &usual);
   write_bytes(&w, 0, 0, 100);
@@ -574,9 +562,8 @@ static void while_held_nobody_is_told(void **state)
   close_world(&w);
 }
 
-static void operations_take_their_time(void **state)
+TEST(operations_take_their_time)
 {
-  (void)state;
   struct world w;
   struct sim_disk_config config = {.write_min_ns = 100, .write_max_ns = 200, .sync_min_ns = 1000, .sync_max_ns = 2000};
   open_world(&w, 7, &config);
@@ -624,9 +611,8 @@ static bool is_zero(struct world *w, unsigned file, uint64_t offset, size_t len)
   return i == len;
 }
 
-static void an_allocated_file_is_durable_zeroes(void **state)
+TEST(an_allocated_file_is_durable_zeroes)
 {
-  (void)state;
   const uint64_t size = UINT64_C(1) << 44; /* takes no memory */
   for (uint64_t seed = 0; seed < 20; seed++) {
     struct world w;
@@ -655,9 +641,8 @@ static void an_allocated_file_is_durable_zeroes(void **state)
   }
 }
 
-static void an_allocation_cut_short_leaves_none_a_part_or_all(void **state)
+TEST(an_allocation_cut_short_leaves_none_a_part_or_all)
 {
-  (void)state;
   unsigned sizes[4] = {0}; /* by whole sectors */
   for (uint64_t seed = 0; seed < 400; seed++) {
     struct world w;
@@ -681,9 +666,8 @@ static void an_allocation_cut_short_leaves_none_a_part_or_all(void **state)
   assert_in_range(sizes[3], 100, 300);
 }
 
-static void files_are_found_in_the_order_of_their_numbers(void **state)
+TEST(files_are_found_in_the_order_of_their_numbers)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, &usual);
   assert_int_equal(w.ops.next(w.ops.self, 0), 0);
@@ -708,9 +692,8 @@ static void files_are_found_in_the_order_of_their_numbers(void **state)
 
 /* ---- trouble ---- */
 
-static void a_disk_that_becomes_full_takes_what_is_there_and_no_more(void **state)
+TEST(a_disk_that_becomes_full_takes_what_is_there_and_no_more)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, &usual);
   allocate(&w, 1, 10000);
@@ -744,9 +727,8 @@ static void a_disk_that_becomes_full_takes_what_is_there_and_no_more(void **stat
   close_world(&w);
 }
 
-static void a_failing_disk_says_so_and_may_have_written_a_part(void **state)
+TEST(a_failing_disk_says_so_and_may_have_written_a_part)
 {
-  (void)state;
   unsigned sizes[FILE_MAX / SECTOR + 1] = {0};
   unsigned lost = 0;
   for (uint64_t seed = 0; seed < 200; seed++) {
@@ -784,9 +766,8 @@ static void a_failing_disk_says_so_and_may_have_written_a_part(void **state)
   assert_in_range(lost, 50, 150);
 }
 
-static void some_operations_of_a_failing_disk_succeed(void **state)
+TEST(some_operations_of_a_failing_disk_succeed)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, &usual);
   sim_disk_set_faults(w.disk, &(struct sim_disk_faults){.failure_ppm = 100000});
@@ -800,9 +781,8 @@ static void some_operations_of_a_failing_disk_succeed(void **state)
   close_world(&w);
 }
 
-static void a_slow_disk_takes_its_time(void **state)
+TEST(a_slow_disk_takes_its_time)
 {
-  (void)state;
   struct world w;
   struct sim_disk_config config = {.write_min_ns = 100, .write_max_ns = 100, .sync_min_ns = 1000, .sync_max_ns = 1000};
   open_world(&w, 1, &config);
@@ -830,9 +810,8 @@ static void count_report(void *arg)
   (*(unsigned *)arg)++;
 }
 
-static void who_listens_hears_of_each_report(void **state)
+TEST(who_listens_hears_of_each_report)
 {
-  (void)state;
   struct world w;
   unsigned reports = 0;
   open_world(&w, 1, &usual);
@@ -848,32 +827,4 @@ static void who_listens_hears_of_each_report(void **state)
   run_for(&w, SIM_MS);
   assert_int_equal(reports, 2);
   close_world(&w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(damage_is_in_every_sector_that_was_written),
-      cmocka_unit_test(a_crash_leaves_what_fates_of_unsynced_writes_explain),
-      cmocka_unit_test(so_does_a_crash_after_failed_syncs),
-      cmocka_unit_test(an_unsynced_write_is_kept_torn_or_lost),
-      cmocka_unit_test(a_later_write_may_survive_an_earlier_one),
-      cmocka_unit_test(after_a_failed_sync_no_later_one_helps),
-      cmocka_unit_test(a_sync_covers_only_what_had_completed_when_it_was_asked_for),
-      cmocka_unit_test(a_killed_process_leaves_the_cache_behind),
-      cmocka_unit_test(a_full_disk_refuses_what_would_grow_beyond_it),
-      cmocka_unit_test(reads_end_at_the_end),
-      cmocka_unit_test(a_removed_file_stays_away),
-      cmocka_unit_test(while_held_nobody_is_told),
-      cmocka_unit_test(operations_take_their_time),
-      cmocka_unit_test(an_allocated_file_is_durable_zeroes),
-      cmocka_unit_test(an_allocation_cut_short_leaves_none_a_part_or_all),
-      cmocka_unit_test(files_are_found_in_the_order_of_their_numbers),
-      cmocka_unit_test(a_disk_that_becomes_full_takes_what_is_there_and_no_more),
-      cmocka_unit_test(a_failing_disk_says_so_and_may_have_written_a_part),
-      cmocka_unit_test(some_operations_of_a_failing_disk_succeed),
-      cmocka_unit_test(a_slow_disk_takes_its_time),
-      cmocka_unit_test(who_listens_hears_of_each_report),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

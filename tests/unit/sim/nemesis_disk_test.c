@@ -4,9 +4,8 @@
 
 /* ---- the leader ---- */
 
-static void who_leads_is_hit(void **state)
+TEST(who_leads_is_hit)
 {
-  (void)state;
   static const char *const texts[] = {"partition:leader", "partition-oneway:leader", "kill:leader",  "pause:leader", "slow:leader",
                                       "loss:leader",      "duplicate:leader",        "clock:leader", "disk:leader",  NULL};
   for (size_t i = 0; texts[i] != NULL; i++) {
@@ -44,9 +43,8 @@ static void who_leads_is_hit(void **state)
   }
 }
 
-static void without_a_target_leaders_are_drawn_if_there_can_be_any(void **state)
+TEST(without_a_target_leaders_are_drawn_if_there_can_be_any)
 {
-  (void)state;
   for (int leaders = 0; leaders < 2; leaders++) {
     struct world w;
     open_world(&w, 3, 5);
@@ -128,9 +126,8 @@ static void check_disk(const struct world *w, unsigned node, unsigned *kinds)
   }
 }
 
-static void disks_fail_fill_up_slow_down_lose_power_and_are_damaged(void **state)
+TEST(disks_fail_fill_up_slow_down_lose_power_and_are_damaged)
 {
-  (void)state;
   unsigned kinds[5] = {0};
   for (uint64_t seed = 0; seed < 20; seed++) {
     unsigned damaged = SIM_NO_NODE;
@@ -171,9 +168,8 @@ static void disks_fail_fill_up_slow_down_lose_power_and_are_damaged(void **state
   }
 }
 
-static void kills_and_failing_disks_add_up(void **state)
+TEST(kills_and_failing_disks_add_up)
 {
-  (void)state;
   unsigned both = 0;
   for (uint64_t seed = 0; seed < 100; seed++) {
     struct world w;
@@ -198,15 +194,4 @@ static void kills_and_failing_disks_add_up(void **state)
     close_world(&w);
   }
   assert_true(both > 100);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(who_leads_is_hit),
-      cmocka_unit_test(without_a_target_leaders_are_drawn_if_there_can_be_any),
-      cmocka_unit_test(disks_fail_fill_up_slow_down_lose_power_and_are_damaged),
-      cmocka_unit_test(kills_and_failing_disks_add_up),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,9 +8,8 @@ enum {
 
 /* ---- words ---- */
 
-static void specs_are_what_they_are_called(void **state)
+TEST(specs_are_what_they_are_called)
 {
-  (void)state;
   unsigned fitting = 0;
   for (int fault = 0; fault < SIM_FAULTS; fault++) {
     for (int target = SIM_TARGET_ANY; target < SIM_TARGETS; target++) {
@@ -36,9 +35,8 @@ static void specs_are_what_they_are_called(void **state)
   assert_int_equal(fitting, 9 + 6 + 7 * 6);
 }
 
-static void texts_parse_or_say_why(void **state)
+TEST(texts_parse_or_say_why)
 {
-  (void)state;
   static const struct {
     const char *text;
     int fault; /* -1 = refused */
@@ -83,9 +81,8 @@ static void texts_parse_or_say_why(void **state)
 
 /* ---- schedules ---- */
 
-static void stretches_last_half_to_one_and_a_half_intervals(void **state)
+TEST(stretches_last_half_to_one_and_a_half_intervals)
 {
-  (void)state;
   for (int fault = 0; fault < SIM_FAULTS; fault++) {
     uint64_t changes = 0;
     uint64_t shortest = UINT64_MAX;
@@ -136,9 +133,8 @@ static uint64_t log_of(uint64_t seed, bool noise, size_t spec_count, uint64_t *p
   return log;
 }
 
-static void a_schedule_is_a_function_of_the_seed_alone(void **state)
+TEST(a_schedule_is_a_function_of_the_seed_alone)
 {
-  (void)state;
   for (uint64_t seed = 0; seed < 20; seed++) {
     uint64_t partitions;
     uint64_t again;
@@ -168,7 +164,7 @@ static struct sim_fault_event *take_events(const struct world *w, size_t *count)
   return events;
 }
 
-static void faults_that_were_noted_come_again(void **state)
+TEST(faults_that_were_noted_come_again)
 {
   static const char *const specs[] = {"partition", "partition-oneway", "kill", "pause", "slow", "loss", "duplicate", "clock", "disk", NULL};
   (void)state;
@@ -207,9 +203,8 @@ static void faults_that_were_noted_come_again(void **state)
   }
 }
 
-static void kinds_draw_among_the_targets_that_fit(void **state)
+TEST(kinds_draw_among_the_targets_that_fit)
 {
-  (void)state;
   static const struct {
     const char *fault;
     unsigned nodes;
@@ -322,9 +317,8 @@ static void check_shape(const struct world *w)
   }
 }
 
-static void partitions_have_their_shapes(void **state)
+TEST(partitions_have_their_shapes)
 {
-  (void)state;
   static const char *const texts[] = {"partition:one",
                                       "partition:minority",
                                       "partition:majority",
@@ -480,9 +474,8 @@ static void check_nothing_is_left(struct world *w)
   check_all_hear_all(w);
 }
 
-static void overlapping_faults_add_up_and_heal(void **state)
+TEST(overlapping_faults_add_up_and_heal)
 {
-  (void)state;
   size_t most = 0;
   int64_t jump_ms = 0;
   for (uint64_t seed = 0; seed < SEEDS; seed++) {
@@ -509,9 +502,8 @@ static void overlapping_faults_add_up_and_heal(void **state)
 
 /* ---- the dead and the stopped ---- */
 
-static void a_node_that_has_exited_stays_dead(void **state)
+TEST(a_node_that_has_exited_stays_dead)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, 3);
   open_nemesis(&w, (const char *[]){"kill:all", "kill:one", "pause:all", "slow:all", "partition:all", NULL});
@@ -525,9 +517,8 @@ static void a_node_that_has_exited_stays_dead(void **state)
   close_world(&w);
 }
 
-static void announcements_are_words(void **state)
+TEST(announcements_are_words)
 {
-  (void)state;
   struct world w;
   open_world(&w, 1, 3);
   open_nemesis(&w, (const char *[]){"kill:all", NULL});
@@ -545,9 +536,8 @@ static void announcements_are_words(void **state)
   close_world(&w);
 }
 
-static void strengths_stay_within_their_bounds(void **state)
+TEST(strengths_stay_within_their_bounds)
 {
-  (void)state;
   static const struct {
     const char *text;
     unsigned low;
@@ -569,22 +559,4 @@ static void strengths_stay_within_their_bounds(void **state)
     assert_int_equal(most, cases[i].high);
     close_world(&w);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(specs_are_what_they_are_called),
-      cmocka_unit_test(texts_parse_or_say_why),
-      cmocka_unit_test(stretches_last_half_to_one_and_a_half_intervals),
-      cmocka_unit_test(a_schedule_is_a_function_of_the_seed_alone),
-      cmocka_unit_test(faults_that_were_noted_come_again),
-      cmocka_unit_test(kinds_draw_among_the_targets_that_fit),
-      cmocka_unit_test(partitions_have_their_shapes),
-      cmocka_unit_test(overlapping_faults_add_up_and_heal),
-      cmocka_unit_test(a_node_that_has_exited_stays_dead),
-      cmocka_unit_test(announcements_are_words),
-      cmocka_unit_test(strengths_stay_within_their_bounds),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

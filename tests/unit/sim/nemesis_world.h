@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/mix.h"
-#include "cmocka_all.h"
 #include "sim/internal.h"
+#include "test.h"
 
 enum {
   NODES_MAX = 7,

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 struct place {
   struct sim *sim;
@@ -142,9 +142,8 @@ static void expect(struct place *p, const char *text)
   buf_clear(&p->text);
 }
 
-static void test_life(void **state)
+TEST(test_life)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   assert_false(sim_node_alive(p.sn));
@@ -172,9 +171,8 @@ static void test_life(void **state)
   assert_int_equal(p.ends, 2);
 }
 
-static void test_a_node_that_cannot_start(void **state)
+TEST(test_a_node_that_cannot_start)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   p.refuses = true;
@@ -188,9 +186,8 @@ static void test_a_node_that_cannot_start(void **state)
   assert_int_equal(p.ends, 1);
 }
 
-static void test_pause_keeps_messages_and_timers(void **state)
+TEST(test_pause_keeps_messages_and_timers)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -219,9 +216,8 @@ static void test_pause_keeps_messages_and_timers(void **state)
   close_place(&p);
 }
 
-static void test_drift_moves_timers(void **state)
+TEST(test_drift_moves_timers)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -245,9 +241,8 @@ static void test_drift_moves_timers(void **state)
   close_place(&p);
 }
 
-static void test_a_muted_node_speaks_again_after_a_restart(void **state)
+TEST(test_a_muted_node_speaks_again_after_a_restart)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -268,9 +263,8 @@ static void test_a_muted_node_speaks_again_after_a_restart(void **state)
   close_place(&p);
 }
 
-static void test_exit_is_for_good(void **state)
+TEST(test_exit_is_for_good)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -284,9 +278,8 @@ static void test_exit_is_for_good(void **state)
   close_place(&p);
 }
 
-static void test_a_node_that_stops_itself_has_exited(void **state)
+TEST(test_a_node_that_stops_itself_has_exited)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -338,9 +331,8 @@ static void write_something(struct reaction *r)
   disk->write(disk->self, 1, 0, SLICE("x"), on_written, r);
 }
 
-static void test_a_node_that_its_disk_ends_is_broken(void **state)
+TEST(test_a_node_that_its_disk_ends_is_broken)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -366,9 +358,8 @@ static void test_a_node_that_its_disk_ends_is_broken(void **state)
 }
 
 /* A service that fails is to blame, also when its disk has failed before. */
-static void test_a_broken_node_has_said_why(void **state)
+TEST(test_a_broken_node_has_said_why)
 {
-  (void)state;
   void (*const ways[])(struct node *) = {node_fail_by_disk, node_fail, NULL};
   for (int complains = 0; complains < 2; complains++) {
     for (int i = 0; i < 3; i++) {
@@ -387,9 +378,8 @@ static void test_a_broken_node_has_said_why(void **state)
   }
 }
 
-static void test_a_paused_node_learns_later(void **state)
+TEST(test_a_paused_node_learns_later)
 {
-  (void)state;
   struct place p;
   open_place(&p);
   begin(&p);
@@ -405,21 +395,4 @@ static void test_a_paused_node_learns_later(void **state)
   assert_int_equal(r.errors, 1);
   assert_true(sim_node_disk_failed(p.sn));
   close_place(&p);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_life),
-      cmocka_unit_test(test_a_node_that_cannot_start),
-      cmocka_unit_test(test_pause_keeps_messages_and_timers),
-      cmocka_unit_test(test_drift_moves_timers),
-      cmocka_unit_test(test_a_muted_node_speaks_again_after_a_restart),
-      cmocka_unit_test(test_exit_is_for_good),
-      cmocka_unit_test(test_a_node_that_stops_itself_has_exited),
-      cmocka_unit_test(test_a_node_that_its_disk_ends_is_broken),
-      cmocka_unit_test(test_a_broken_node_has_said_why),
-      cmocka_unit_test(test_a_paused_node_learns_later),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   STRATA = 1 << 20,
@@ -29,9 +29,8 @@ static void assert_near(double value, double expected, double tolerance)
   }
 }
 
-static void below_and_between_cover_their_range_evenly(void **state)
+TEST(below_and_between_cover_their_range_evenly)
 {
-  (void)state;
   for (uint64_t bound = 1; bound <= 12; bound++) {
     unsigned below[12] = {0};
     unsigned between[12] = {0};
@@ -47,9 +46,8 @@ static void below_and_between_cover_their_range_evenly(void **state)
   }
 }
 
-static void ranges_end_where_they_say(void **state)
+TEST(ranges_end_where_they_say)
 {
-  (void)state;
   assert_true(random_below(0, UINT64_MAX) == 0);
   assert_true(random_below(UINT64_MAX, UINT64_MAX) == UINT64_MAX - 1);
   assert_true(random_below(UINT64_MAX, 1) == 0);
@@ -61,9 +59,8 @@ static void ranges_end_where_they_say(void **state)
   assert_true(random_between(UINT64_MAX, 3, UINT64_MAX) == UINT64_MAX);
 }
 
-static void chances_come_as_often_as_they_say(void **state)
+TEST(chances_come_as_often_as_they_say)
 {
-  (void)state;
   static const uint32_t ppm[] = {0, 1, 500, 250000, 999999, 1000000};
   for (size_t k = 0; k < sizeof ppm / sizeof ppm[0]; k++) {
     uint32_t hits = 0;
@@ -76,9 +73,8 @@ static void chances_come_as_often_as_they_say(void **state)
   assert_true(random_chance(UINT64_MAX, 1000000));
 }
 
-static void exponential_follows_the_logarithm(void **state)
+TEST(exponential_follows_the_logarithm)
 {
-  (void)state;
   /* At the nodes of the table, for every power of two (until the distribution is cut), and half way between them. */
   uint64_t mean = UINT64_C(1) << 52;
   for (int power = 7; power < 64; power++) {
@@ -93,9 +89,8 @@ static void exponential_follows_the_logarithm(void **state)
   }
 }
 
-static void exponential_has_its_mean_and_quantiles(void **state)
+TEST(exponential_has_its_mean_and_quantiles)
 {
-  (void)state;
   double sum = 0;
   double squares = 0;
   for (uint64_t i = 0; i < STRATA; i++) {
@@ -120,9 +115,8 @@ static double pareto(double u)
   return fmin(1000, low * pow(u, -1 / 1.5));
 }
 
-static void heavy_follows_the_power(void **state)
+TEST(heavy_follows_the_power)
 {
-  (void)state;
   uint64_t mean = UINT64_C(1) << 52;
   for (int power = 40; power < 64; power++) {
     for (uint64_t i = 0; i < UINT64_C(4) * NODES; i++) {
@@ -133,9 +127,8 @@ static void heavy_follows_the_power(void **state)
   }
 }
 
-static void heavy_has_its_mean_and_quantiles(void **state)
+TEST(heavy_has_its_mean_and_quantiles)
 {
-  (void)state;
   double sum = 0;
   unsigned below_mean = 0;
   for (uint64_t i = 0; i < STRATA; i++) {
@@ -153,9 +146,8 @@ static void heavy_has_its_mean_and_quantiles(void **state)
   }
 }
 
-static void larger_words_are_never_later(void **state)
+TEST(larger_words_are_never_later)
 {
-  (void)state;
   uint64_t exponential = UINT64_MAX;
   uint64_t heavy = UINT64_MAX;
   for (int power = 0; power < 64; power++) {
@@ -170,9 +162,8 @@ static void larger_words_are_never_later(void **state)
   }
 }
 
-static void the_ends_of_both_are_bounded(void **state)
+TEST(the_ends_of_both_are_bounded)
 {
-  (void)state;
   static const uint64_t means[] = {0, 1, 1000, SIZE_MAX >> 11};
   for (size_t i = 0; i < sizeof means / sizeof means[0]; i++) {
     uint64_t mean = means[i];
@@ -184,9 +175,8 @@ static void the_ends_of_both_are_bounded(void **state)
 }
 
 /* Fixed for ever: a seed that reproduces a failure must go on meaning the same. */
-static void words_keep_their_meaning(void **state)
+TEST(words_keep_their_meaning)
 {
-  (void)state;
   static const struct {
     uint64_t word;
     uint64_t below; /* of 1,000,003 */
@@ -207,21 +197,4 @@ static void words_keep_their_meaning(void **state)
     assert_int_equal(random_exponential(word, 5000000), vectors[i].exponential);
     assert_int_equal(random_pareto(word, 5000000), vectors[i].heavy);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(below_and_between_cover_their_range_evenly),
-      cmocka_unit_test(ranges_end_where_they_say),
-      cmocka_unit_test(chances_come_as_often_as_they_say),
-      cmocka_unit_test(exponential_follows_the_logarithm),
-      cmocka_unit_test(exponential_has_its_mean_and_quantiles),
-      cmocka_unit_test(heavy_follows_the_power),
-      cmocka_unit_test(heavy_has_its_mean_and_quantiles),
-      cmocka_unit_test(larger_words_are_never_later),
-      cmocka_unit_test(the_ends_of_both_are_bounded),
-      cmocka_unit_test(words_keep_their_meaning),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

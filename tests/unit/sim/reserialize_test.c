@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 #include "json/iter.h"
 #include "json/scan.h"
 
@@ -34,9 +34,8 @@ static void assert_stays(const char *text)
   }
 }
 
-static void what_has_no_large_object_stays_as_it_is(void **state)
+TEST(what_has_no_large_object_stays_as_it_is)
 {
-  (void)state;
   assert_stays("{}");
   assert_stays("[]");
   assert_stays("1e3");
@@ -60,9 +59,8 @@ static void order_of(struct slice object, char *names)
   *names = '\0';
 }
 
-static void only_members_of_large_objects_change_places(void **state)
+TEST(only_members_of_large_objects_change_places)
 {
-  (void)state;
   /* Nine members: one of each kind of value, and spaces of all kinds that belong to places. */
   static const char text[] =
       "{\"a\":1 ,\t\"b\" : 2.50, \"c\":\"x,y\" ,\"d\":[1, 2],\"e\":{ },\"f\":null,\r\"g\":-0,\"h\":\"\\u0041\",\n\"i\": 1e3}";
@@ -92,9 +90,8 @@ static void only_members_of_large_objects_change_places(void **state)
   assert_int_equal(moved, 50);
 }
 
-static void the_shortest_large_object_is_reordered(void **state)
+TEST(the_shortest_large_object_is_reordered)
 {
-  (void)state;
   static const char text[] = "{\"\":0,\"a\":0,\"b\":0,\"c\":0,\"d\":0,\"e\":0,\"f\":0,\"g\":0,\"h\":0}";
   struct buf out = reprinted(text, 1);
   assert_int_equal(out.len, sizeof text - 1);
@@ -102,9 +99,8 @@ static void the_shortest_large_object_is_reordered(void **state)
   buf_free(&out);
 }
 
-static void the_order_is_a_function_of_the_keys(void **state)
+TEST(the_order_is_a_function_of_the_keys)
 {
-  (void)state;
   char one[MEMBERS_MAX];
   char other[MEMBERS_MAX];
   unsigned different = 0;
@@ -127,9 +123,8 @@ static void the_order_is_a_function_of_the_keys(void **state)
   assert_int_equal(different, 50);
 }
 
-static void equal_keys_keep_their_order(void **state)
+TEST(equal_keys_keep_their_order)
 {
-  (void)state;
   for (uint64_t key = 0; key < 50; key++) {
     struct buf out =
         reprinted("{\"a\":0,\"b\":0,\"a\":1,\"c\":0,\"\\u0061\":2,\"d\":0,\"e\":0,\"a\":3,\"f\":0,\"g\":0,\"\\u0061\":4}", key);
@@ -149,9 +144,8 @@ static void equal_keys_keep_their_order(void **state)
   }
 }
 
-static void large_objects_are_found_at_any_depth(void **state)
+TEST(large_objects_are_found_at_any_depth)
 {
-  (void)state;
   static const char large[] = "{\"a\":0,\"b\":1,\"c\":2,\"d\":3,\"e\":4,\"f\":5,\"g\":6,\"h\":7,\"i\":8}";
   for (uint64_t key = 0; key < 10; key++) {
     struct buf alone = reprinted(large, key);
@@ -184,9 +178,8 @@ static void large_objects_are_found_at_any_depth(void **state)
   }
 }
 
-static void the_deepest_text_is_printed(void **state)
+TEST(the_deepest_text_is_printed)
 {
-  (void)state;
   struct buf text = {0};
   static const char inner[] = "{\"a\":0,\"b\":1,\"c\":2,\"d\":3,\"e\":4,\"f\":5,\"g\":6,\"h\":7,\"i\":8}";
   for (int i = 1; i < JSON_DEPTH_MAX; i++) {
@@ -234,9 +227,8 @@ static void count_bytes(struct slice text, int by, int *counts)
   }
 }
 
-static void random_texts_stay_valid_and_keep_their_bytes(void **state)
+TEST(random_texts_stay_valid_and_keep_their_bytes)
 {
-  (void)state;
   unsigned changed = 0;
   for (uint64_t seed = 0; seed < 500; seed++) {
     struct prng p;
@@ -259,19 +251,4 @@ static void random_texts_stay_valid_and_keep_their_bytes(void **state)
     buf_free(&out);
   }
   assert_in_range(changed, 100, 400);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(what_has_no_large_object_stays_as_it_is),
-      cmocka_unit_test(only_members_of_large_objects_change_places),
-      cmocka_unit_test(the_shortest_large_object_is_reordered),
-      cmocka_unit_test(the_order_is_a_function_of_the_keys),
-      cmocka_unit_test(equal_keys_keep_their_order),
-      cmocka_unit_test(large_objects_are_found_at_any_depth),
-      cmocka_unit_test(the_deepest_text_is_printed),
-      cmocka_unit_test(random_texts_stay_valid_and_keep_their_bytes),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define ENDS 6
 
@@ -108,9 +108,8 @@ static void dropped(void *arg)
   buf_printf(&t->note->text, "-%c ", t->name);
 }
 
-static void test_events_run_in_order_of_time_then_posting(void **state)
+TEST(test_events_run_in_order_of_time_then_posting)
 {
-  (void)state;
   struct note note = {.sim = sim_new(&(struct sim_config){.seed = 1, .nodes = 1})};
   struct tick ticks[5] = {{&note, 'a'}, {&note, 'b'}, {&note, 'c'}, {&note, 'd'}, {&note, 'e'}};
   uint64_t start = sim_now(note.sim);
@@ -135,9 +134,8 @@ static void stop_it(void *arg)
   sim_stop(arg);
 }
 
-static void test_stop_returns_behind_the_event(void **state)
+TEST(test_stop_returns_behind_the_event)
 {
-  (void)state;
   struct sim *sim = sim_new(&(struct sim_config){.seed = 1, .nodes = 1});
   uint64_t start = sim_now(sim);
   sim_post(sim, start + SIM_S, stop_it, sim, NULL);
@@ -150,9 +148,8 @@ static void test_stop_returns_behind_the_event(void **state)
 
 /* ---- lines ---- */
 
-static void test_clients_are_at_no_distance(void **state)
+TEST(test_clients_are_at_no_distance)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .latency = {SIM_CONSTANT, 50 * SIM_MS}});
   say(&r, 4, "n0", "from_client");
@@ -168,9 +165,8 @@ static void test_clients_are_at_no_distance(void **state)
   close_room(&r);
 }
 
-static void test_every_message_costs_service_time(void **state)
+TEST(test_every_message_costs_service_time)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 4, .service_min_ns = 100 * SIM_US, .service_max_ns = 2 * SIM_MS});
   for (int i = 0; i < 500; i++) {
@@ -183,9 +179,8 @@ static void test_every_message_costs_service_time(void **state)
   close_room(&r);
 }
 
-static void test_what_maelstrom_refuses_makes_mute(void **state)
+TEST(test_what_maelstrom_refuses_makes_mute)
 {
-  (void)state;
   static const struct {
     const char *line;
     const char *fates;
@@ -219,9 +214,8 @@ static void test_what_maelstrom_refuses_makes_mute(void **state)
   }
 }
 
-static void test_late_words_to_a_client_that_left_are_fatal(void **state)
+TEST(test_late_words_to_a_client_that_left_are_fatal)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .service_min_ns = SIM_MS, .service_max_ns = SIM_MS});
   say(&r, 0, "c1", "in_time");
@@ -233,9 +227,8 @@ static void test_late_words_to_a_client_that_left_are_fatal(void **state)
   close_room(&r);
 }
 
-static void test_partitions_act_where_a_message_arrives_and_on_nodes_only(void **state)
+TEST(test_partitions_act_where_a_message_arrives_and_on_nodes_only)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .latency = {SIM_CONSTANT, 10 * SIM_MS}});
   say(&r, 0, "n1", "under_way_when_cut");
@@ -259,9 +252,8 @@ static void test_partitions_act_where_a_message_arrives_and_on_nodes_only(void *
   close_room(&r);
 }
 
-static void test_loss_and_copies_by_chance(void **state)
+TEST(test_loss_and_copies_by_chance)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 5});
   sim_net_lose(r.sim, 0, 250000);
@@ -280,9 +272,8 @@ static void test_loss_and_copies_by_chance(void **state)
   close_room(&r);
 }
 
-static void test_slow_links_take_longer(void **state)
+TEST(test_slow_links_take_longer)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .latency = {SIM_CONSTANT, 10 * SIM_MS}});
   sim_net_slow(r.sim, 1, 7);
@@ -325,9 +316,8 @@ static void run_chains(uint64_t seed, bool with_first, struct buf *heard, uint64
   close_room(&r);
 }
 
-static void test_fates_follow_causes(void **state)
+TEST(test_fates_follow_causes)
 {
-  (void)state;
   struct buf with = {0};
   struct buf without = {0};
   struct buf again = {0};
@@ -366,9 +356,8 @@ static void say_later(void *arg)
   say(arg, 0, "n1", "later");
 }
 
-static void test_an_origin_is_handed_down_to_what_comes_of_it(void **state)
+TEST(test_an_origin_is_handed_down_to_what_comes_of_it)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .latency = {SIM_CONSTANT, SIM_MS}});
   r.ends[0].receive = hand_on;
@@ -395,9 +384,8 @@ static void route(void *arg, const struct sim_endpoint *from, const struct sim_e
   r->copy_delay_ns = 5 * SIM_MS;
 }
 
-static void test_a_router_has_the_last_word(void **state)
+TEST(test_a_router_has_the_last_word)
 {
-  (void)state;
   struct buf seen = {0};
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .latency = {SIM_CONSTANT, 2 * SIM_MS}, .delivery_fn = route, .delivery_arg = &seen});
@@ -415,9 +403,8 @@ static void test_a_router_has_the_last_word(void **state)
   close_room(&r);
 }
 
-static void test_random_of_depends_on_its_numbers_alone(void **state)
+TEST(test_random_of_depends_on_its_numbers_alone)
 {
-  (void)state;
   struct sim *a = sim_new(&(struct sim_config){.seed = 3, .nodes = 1});
   struct sim *b = sim_new(&(struct sim_config){.seed = 3, .nodes = 2});
   sim_random(b);
@@ -428,9 +415,8 @@ static void test_random_of_depends_on_its_numbers_alone(void **state)
   sim_free(b);
 }
 
-static void test_reordered_lines_are_the_same_messages(void **state)
+TEST(test_reordered_lines_are_the_same_messages)
 {
-  (void)state;
   struct room r;
   open_room(&r, (struct sim_config){.seed = 1, .reorder_keys = true});
   static const char line[] =
@@ -440,25 +426,4 @@ static void test_reordered_lines_are_the_same_messages(void **state)
   sim_run(r.sim, sim_now(r.sim) + SIM_S);
   expect_heard(&r, "1000000 n1<n0 x\n");
   close_room(&r);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_events_run_in_order_of_time_then_posting),
-      cmocka_unit_test(test_stop_returns_behind_the_event),
-      cmocka_unit_test(test_clients_are_at_no_distance),
-      cmocka_unit_test(test_every_message_costs_service_time),
-      cmocka_unit_test(test_what_maelstrom_refuses_makes_mute),
-      cmocka_unit_test(test_late_words_to_a_client_that_left_are_fatal),
-      cmocka_unit_test(test_partitions_act_where_a_message_arrives_and_on_nodes_only),
-      cmocka_unit_test(test_loss_and_copies_by_chance),
-      cmocka_unit_test(test_slow_links_take_longer),
-      cmocka_unit_test(test_fates_follow_causes),
-      cmocka_unit_test(test_an_origin_is_handed_down_to_what_comes_of_it),
-      cmocka_unit_test(test_a_router_has_the_last_word),
-      cmocka_unit_test(test_random_of_depends_on_its_numbers_alone),
-      cmocka_unit_test(test_reordered_lines_are_the_same_messages),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

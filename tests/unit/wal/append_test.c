@@ -1,6 +1,6 @@
 /* What is appended is there: in memory at once, after recovery as it was. */
-#include "cmocka_all.h"
 #include "support.h"
+#include "test.h"
 
 static struct wal *again(struct disk *d)
 {
@@ -14,9 +14,8 @@ static struct wal *again(struct disk *d)
   return w;
 }
 
-static void an_empty_disk_is_an_empty_log(void **state)
+TEST(an_empty_disk_is_an_empty_log)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -31,9 +30,8 @@ static void an_empty_disk_is_an_empty_log(void **state)
   disk_free(&d);
 }
 
-static void every_field_comes_back(void **state)
+TEST(every_field_comes_back)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -69,9 +67,8 @@ static void every_field_comes_back(void **state)
   disk_free(&d);
 }
 
-static void parts_of_a_batch_take_effect_in_order(void **state)
+TEST(parts_of_a_batch_take_effect_in_order)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -107,9 +104,8 @@ static void parts_of_a_batch_take_effect_in_order(void **state)
   disk_free(&d);
 }
 
-static void a_snapshot_that_replaces_everything(void **state)
+TEST(a_snapshot_that_replaces_everything)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -138,9 +134,8 @@ static void a_snapshot_that_replaces_everything(void **state)
   disk_free(&d);
 }
 
-static void the_same_snapshot_may_let_more_entries_go(void **state)
+TEST(the_same_snapshot_may_let_more_entries_go)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -159,9 +154,8 @@ static void the_same_snapshot_may_let_more_entries_go(void **state)
   disk_free(&d);
 }
 
-static void groups_keep_their_numbers(void **state)
+TEST(groups_keep_their_numbers)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   char name[32];
@@ -188,9 +182,8 @@ static void groups_keep_their_numbers(void **state)
   disk_free(&d);
 }
 
-static void names_have_limits(void **state)
+TEST(names_have_limits)
 {
-  (void)state;
   struct wal_config config = small_config();
   struct wal *w = wal_new(&config);
   char name[WAL_NAME_MAX_BYTES + 1];
@@ -201,9 +194,8 @@ static void names_have_limits(void **state)
   wal_free(w);
 }
 
-static void an_entry_that_fits_no_segment_gets_a_larger_one(void **state)
+TEST(an_entry_that_fits_no_segment_gets_a_larger_one)
 {
-  (void)state;
   struct disk d = {.forgets = true};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -223,9 +215,8 @@ static void an_entry_that_fits_no_segment_gets_a_larger_one(void **state)
   disk_free(&d);
 }
 
-static void what_comes_during_a_flush_is_the_next_one(void **state)
+TEST(what_comes_during_a_flush_is_the_next_one)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -254,9 +245,8 @@ static void what_comes_during_a_flush_is_the_next_one(void **state)
   disk_free(&d);
 }
 
-static void without_sync_a_write_is_durable(void **state)
+TEST(without_sync_a_write_is_durable)
 {
-  (void)state;
   struct disk d = {0};
   struct wal_config config = small_config();
   config.sync = false;
@@ -275,9 +265,8 @@ static void without_sync_a_write_is_durable(void **state)
   disk_free(&d);
 }
 
-static void a_volatile_log_has_no_disk(void **state)
+TEST(a_volatile_log_has_no_disk)
 {
-  (void)state;
   struct wal_config config = small_config();
   struct wal *w = wal_new(&config);
   wal_set_volatile(w);
@@ -294,9 +283,8 @@ static void a_volatile_log_has_no_disk(void **state)
   wal_free(w);
 }
 
-static void an_append_of_nothing_becomes_durable(void **state)
+TEST(an_append_of_nothing_becomes_durable)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -311,9 +299,8 @@ static void an_append_of_nothing_becomes_durable(void **state)
 }
 
 /* A flush of more than one block has terms and votes in two of them. */
-static void terms_are_written_twice(void **state)
+TEST(terms_are_written_twice)
 {
-  (void)state;
   struct disk d = {0};
   struct wal *w = again(&d);
   unsigned g = wal_group(w, SLICE("main"));
@@ -341,9 +328,8 @@ static void terms_are_written_twice(void **state)
   disk_free(&d);
 }
 
-static void lent_bytes_stay_while_other_groups_grow(void **state)
+TEST(lent_bytes_stay_while_other_groups_grow)
 {
-  (void)state;
   struct wal_config config = small_config();
   struct wal *w = wal_new(&config);
   wal_set_volatile(w);
@@ -358,25 +344,4 @@ static void lent_bytes_stay_while_other_groups_grow(void **state)
   }
   assert_memory_equal(at, "entry 57 of term 1 ", 19);
   wal_free(w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(an_empty_disk_is_an_empty_log),
-      cmocka_unit_test(every_field_comes_back),
-      cmocka_unit_test(parts_of_a_batch_take_effect_in_order),
-      cmocka_unit_test(a_snapshot_that_replaces_everything),
-      cmocka_unit_test(the_same_snapshot_may_let_more_entries_go),
-      cmocka_unit_test(groups_keep_their_numbers),
-      cmocka_unit_test(names_have_limits),
-      cmocka_unit_test(an_entry_that_fits_no_segment_gets_a_larger_one),
-      cmocka_unit_test(what_comes_during_a_flush_is_the_next_one),
-      cmocka_unit_test(without_sync_a_write_is_durable),
-      cmocka_unit_test(a_volatile_log_has_no_disk),
-      cmocka_unit_test(an_append_of_nothing_becomes_durable),
-      cmocka_unit_test(terms_are_written_twice),
-      cmocka_unit_test(lent_bytes_stay_while_other_groups_grow),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* Crashes at every operation of recorded runs, with everything that may then be on the disk. */
-#include "cmocka_all.h"
 #include "disk.h"
 #include "reference.h"
+#include "test.h"
 
 /* A run: after each append, what the log holds; at each operation, how much of that was durable, and how much was there. */
 struct moment {
@@ -257,37 +257,22 @@ static void campaign(struct wal_config config, int seeds, int rounds, int depth,
   assert_true(t.dropped > 0 && t.second > 0);
 }
 
-static void every_crash_with_sync(void **state)
+TEST(every_crash_with_sync)
 {
-  (void)state;
   campaign((struct wal_config){.node = 1, .segment_bytes = 8192, .block_bytes = 512, .sync = true}, 4, 120, 1, 17);
 }
 
-static void every_crash_of_a_process(void **state)
+TEST(every_crash_of_a_process)
 {
-  (void)state;
   campaign((struct wal_config){.node = 1, .segment_bytes = 8192, .block_bytes = 512}, 3, 120, 1, 17);
 }
 
-static void every_crash_with_larger_blocks(void **state)
+TEST(every_crash_with_larger_blocks)
 {
-  (void)state;
   campaign((struct wal_config){.node = 1, .segment_bytes = 16 * 4096, .block_bytes = 4096, .sync = true}, 1, 60, 1, 31);
 }
 
-static void three_crashes_in_a_row(void **state)
+TEST(three_crashes_in_a_row)
 {
-  (void)state;
   campaign((struct wal_config){.node = 1, .segment_bytes = 8192, .block_bytes = 512, .sync = true}, 2, 30, 2, 37);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(every_crash_with_sync),
-      cmocka_unit_test(every_crash_of_a_process),
-      cmocka_unit_test(every_crash_with_larger_blocks),
-      cmocka_unit_test(three_crashes_in_a_row),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

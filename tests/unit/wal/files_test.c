@@ -1,6 +1,6 @@
 /* Segments, snapshots and the disk that they live on: rolled, removed, full, failing. */
-#include "cmocka_all.h"
 #include "support.h"
+#include "test.h"
 
 struct fixture {
   struct wal_config config;
@@ -61,7 +61,7 @@ static size_t files_of(const struct disk *d, bool segments)
   return n;
 }
 
-static void segments_that_nobody_needs_are_removed(void **state)
+TEST_IN(set_up, tear_down, segments_that_nobody_needs_are_removed)
 {
   struct fixture *f = *state;
   for (int i = 0; i < 100; i++) {
@@ -80,7 +80,7 @@ static void segments_that_nobody_needs_are_removed(void **state)
   assert_int_equal(state_of(f->w, f->main).last, 200);
 }
 
-static void a_segment_goes_only_when_the_mark_is_durable(void **state)
+TEST_IN(set_up, tear_down, a_segment_goes_only_when_the_mark_is_durable)
 {
   struct fixture *f = *state;
   for (int i = 0; i < 50; i++) {
@@ -109,7 +109,7 @@ static void a_segment_goes_only_when_the_mark_is_durable(void **state)
   assert_true(last != 0 && f->disk.count < before);
 }
 
-static void a_group_at_rest_holds_on_to_nothing(void **state)
+TEST_IN(set_up, tear_down, a_group_at_rest_holds_on_to_nothing)
 {
   struct fixture *f = *state;
   unsigned idle = wal_group(f->w, SLICE("idle"));
@@ -130,7 +130,7 @@ static void a_group_at_rest_holds_on_to_nothing(void **state)
   assert_true(wal_entry(f->w, wal_group(f->w, SLICE("idle")), 2, &e) && memcmp(e.bytes.ptr, "entry 2 of term 3", 17) == 0);
 }
 
-static void restarts_do_not_pile_up_segments(void **state)
+TEST_IN(set_up, tear_down, restarts_do_not_pile_up_segments)
 {
   struct fixture *f = *state;
   for (int i = 0; i < 50; i++) {
@@ -143,7 +143,7 @@ static void restarts_do_not_pile_up_segments(void **state)
   assert_int_equal(state_of(f->w, f->main).last, 50);
 }
 
-static void a_restart_goes_on_in_the_same_segment(void **state)
+TEST_IN(set_up, tear_down, a_restart_goes_on_in_the_same_segment)
 {
   struct fixture *f = *state;
   add_entries(f->w, f->main, 1, 1, 20);
@@ -156,7 +156,7 @@ static void a_restart_goes_on_in_the_same_segment(void **state)
   assert_int_equal(state_of(f->w, f->main).last, 2);
 }
 
-static void behind_a_torn_tail_a_new_segment_begins(void **state)
+TEST_IN(set_up, tear_down, behind_a_torn_tail_a_new_segment_begins)
 {
   struct fixture *f = *state;
   add_entries(f->w, f->main, 1, 1, 20);
@@ -184,7 +184,7 @@ static void behind_a_torn_tail_a_new_segment_begins(void **state)
 
 /* ---- snapshots ---- */
 
-static void the_previous_snapshot_goes_after_the_mark(void **state)
+TEST_IN(set_up, tear_down, the_previous_snapshot_goes_after_the_mark)
 {
   struct fixture *f = *state;
   add_entries(f->w, f->main, 1, 10, 20);
@@ -215,7 +215,7 @@ static void the_previous_snapshot_goes_after_the_mark(void **state)
   assert_true(slice_equal(state_of(f->w, f->main).snapshot_data, SLICE("six")));
 }
 
-static void a_snapshot_that_is_replaced_leaves_nothing(void **state)
+TEST_IN(set_up, tear_down, a_snapshot_that_is_replaced_leaves_nothing)
 {
   struct fixture *f = *state;
   add_entries(f->w, f->main, 1, 10, 20);
@@ -251,7 +251,7 @@ static void a_snapshot_that_is_replaced_leaves_nothing(void **state)
 }
 
 /* The next segment's number is that of its allocation, whatever took a number after it. */
-static void a_snapshot_that_comes_while_a_segment_is_allocated_is_not_written_over(void **state)
+TEST_IN(set_up, tear_down, a_snapshot_that_comes_while_a_segment_is_allocated_is_not_written_over)
 {
   struct fixture *f = *state;
   struct wal_op op = {0};
@@ -275,7 +275,7 @@ static void a_snapshot_that_comes_while_a_segment_is_allocated_is_not_written_ov
   assert_true(slice_equal(state_of(f->w, f->main).snapshot_data, SLICE("three")));
 }
 
-static void flushes_do_not_wait_for_a_large_snapshot(void **state)
+TEST_IN(set_up, tear_down, flushes_do_not_wait_for_a_large_snapshot)
 {
   struct fixture *f = *state;
   f->disk.forgets = true;
@@ -304,7 +304,7 @@ static void flushes_do_not_wait_for_a_large_snapshot(void **state)
 }
 
 /* A bit that is wrong at any place of the data, and the log begins with what there was before. */
-static void a_snapshot_counts_once_it_was_read_back(void **state)
+TEST_IN(set_up, tear_down, a_snapshot_counts_once_it_was_read_back)
 {
   struct fixture *f = *state;
   enum {
@@ -340,7 +340,7 @@ static void a_snapshot_counts_once_it_was_read_back(void **state)
 
 /* ---- full ---- */
 
-static void a_full_disk_is_met_before_it_hurts(void **state)
+TEST_IN(set_up, tear_down, a_full_disk_is_met_before_it_hurts)
 {
   struct fixture *f = *state;
   f->disk.capacity = 3 * 8192; /* two segments, and not quite a third with a snapshot */
@@ -377,7 +377,7 @@ static void a_full_disk_is_met_before_it_hurts(void **state)
   assert_int_equal(state_of(f->w, f->main).term, 5);
 }
 
-static void space_that_a_snapshot_frees_is_used(void **state)
+TEST_IN(set_up, tear_down, space_that_a_snapshot_frees_is_used)
 {
   struct fixture *f = *state;
   f->disk.capacity = 4 * 8192 - 4096;
@@ -396,7 +396,7 @@ static void space_that_a_snapshot_frees_is_used(void **state)
   assert_int_equal(state_of(f->w, f->main).last, last + 5);
 }
 
-static void when_the_reserve_is_used_up_the_log_fails(void **state)
+TEST_IN(set_up, tear_down, when_the_reserve_is_used_up_the_log_fails)
 {
   struct fixture *f = *state;
   f->disk.capacity = 8192;
@@ -423,7 +423,7 @@ static void when_the_reserve_is_used_up_the_log_fails(void **state)
   assert_int_equal(state_of(f->w, f->main).term, terms - 1);
 }
 
-static void the_first_segment_is_waited_for(void **state)
+TEST_IN(set_up, tear_down, the_first_segment_is_waited_for)
 {
   struct fixture *f = *state;
   f->disk.capacity = 100;
@@ -449,7 +449,7 @@ static void hand_data(struct fixture *f, unsigned group, uint64_t index, size_t 
   wal_snapshot_save(f->w, group, index, 1, SLICE(""), &data);
 }
 
-static void a_snapshot_waits_for_space_and_the_log_goes_on(void **state)
+TEST_IN(set_up, tear_down, a_snapshot_waits_for_space_and_the_log_goes_on)
 {
   struct fixture *f = *state;
   add_entries(f->w, f->main, 1, 1, 20);
@@ -476,7 +476,7 @@ static void a_snapshot_waits_for_space_and_the_log_goes_on(void **state)
 }
 
 /* With it older ones can go. */
-static void the_next_segment_makes_way_for_a_snapshot(void **state)
+TEST_IN(set_up, tear_down, the_next_segment_makes_way_for_a_snapshot)
 {
   struct fixture *f = *state;
   while (wal_stats(f->w)->segments < 3) {
@@ -519,7 +519,7 @@ static void fill_to(struct fixture *f, uint64_t end)
   f->disk.capacity = disk_used(&f->disk) + 10;
 }
 
-static void it_does_so_in_the_second_half_of_a_segment(void **state)
+TEST_IN(set_up, tear_down, it_does_so_in_the_second_half_of_a_segment)
 {
   struct fixture *f = *state;
   uint64_t size = f->config.segment_bytes;
@@ -548,7 +548,7 @@ static void it_does_so_in_the_second_half_of_a_segment(void **state)
   restart(f);
 }
 
-static void nothing_else_takes_the_room_that_was_made(void **state)
+TEST_IN(set_up, tear_down, nothing_else_takes_the_room_that_was_made)
 {
   struct fixture *f = *state;
   unsigned other = wal_group(f->w, SLICE("other"));
@@ -567,7 +567,7 @@ static void nothing_else_takes_the_room_that_was_made(void **state)
 }
 
 /* One that is too large keeps no other group's waiting, and takes what a removed file leaves. */
-static void each_snapshot_finds_its_own_room(void **state)
+TEST_IN(set_up, tear_down, each_snapshot_finds_its_own_room)
 {
   struct fixture *f = *state;
   unsigned other = wal_group(f->w, SLICE("other"));
@@ -592,9 +592,8 @@ static void each_snapshot_finds_its_own_room(void **state)
 /* ---- failing ---- */
 
 /* Whichever operation fails, the log stops there, claims nothing more, and what it had claimed is found again. */
-static void any_failure_is_final(void **state)
+TEST(any_failure_is_final)
 {
-  (void)state;
   size_t poisoned = 0;
   for (int n = 0; n < 60; n++) {
     void *inner;
@@ -629,34 +628,4 @@ static void any_failure_is_final(void **state)
     tear_down(&inner);
   }
   assert_true(poisoned > 30);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      TEST(segments_that_nobody_needs_are_removed),
-      TEST(a_segment_goes_only_when_the_mark_is_durable),
-      TEST(a_group_at_rest_holds_on_to_nothing),
-      TEST(restarts_do_not_pile_up_segments),
-      TEST(a_restart_goes_on_in_the_same_segment),
-      TEST(behind_a_torn_tail_a_new_segment_begins),
-      TEST(the_previous_snapshot_goes_after_the_mark),
-      TEST(a_snapshot_that_is_replaced_leaves_nothing),
-      TEST(a_snapshot_that_comes_while_a_segment_is_allocated_is_not_written_over),
-      TEST(flushes_do_not_wait_for_a_large_snapshot),
-      TEST(a_snapshot_counts_once_it_was_read_back),
-      TEST(a_full_disk_is_met_before_it_hurts),
-      TEST(space_that_a_snapshot_frees_is_used),
-      TEST(when_the_reserve_is_used_up_the_log_fails),
-      TEST(the_first_segment_is_waited_for),
-      TEST(a_snapshot_waits_for_space_and_the_log_goes_on),
-      TEST(the_next_segment_makes_way_for_a_snapshot),
-      TEST(it_does_so_in_the_second_half_of_a_segment),
-      TEST(nothing_else_takes_the_room_that_was_made),
-      TEST(each_snapshot_finds_its_own_room),
-      cmocka_unit_test(any_failure_is_final),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* Damage: what was durable is never silently dropped, and the report says what it was. */
 #include "base/crc32c.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
 #include "support.h"
+#include "test.h"
 
 struct fixture {
   struct wal_config config;
@@ -120,7 +120,7 @@ static void check_flip(struct fixture *f, const struct written *r, bool newest, 
   }
 }
 
-static void one_flipped_bit_in_any_record_is_found_and_named(void **state)
+TEST_IN(make_log, drop_log, one_flipped_bit_in_any_record_is_found_and_named)
 {
   struct fixture *f = *state;
   assert_recovers_whole(f);
@@ -144,7 +144,7 @@ static void one_flipped_bit_in_any_record_is_found_and_named(void **state)
   free(all.at);
 }
 
-static void lost_blocks_are_found(void **state)
+TEST_IN(make_log, drop_log, lost_blocks_are_found)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -162,7 +162,7 @@ static void lost_blocks_are_found(void **state)
   free(all.at);
 }
 
-static void padding_is_nobodys(void **state)
+TEST_IN(make_log, drop_log, padding_is_nobodys)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -177,7 +177,7 @@ static void padding_is_nobodys(void **state)
   free(all.at);
 }
 
-static void a_segment_header_has_a_copy(void **state)
+TEST_IN(make_log, drop_log, a_segment_header_has_a_copy)
 {
   struct fixture *f = *state;
   for (size_t i = 0; i < f->disk.count; i++) {
@@ -204,7 +204,7 @@ static void a_segment_header_has_a_copy(void **state)
   }
 }
 
-static void damage_in_a_snapshot_is_found(void **state)
+TEST_IN(make_log, drop_log, damage_in_a_snapshot_is_found)
 {
   struct fixture *f = *state;
   size_t seen = 0;
@@ -237,7 +237,7 @@ static void damage_in_a_snapshot_is_found(void **state)
   assert_recovers_whole(f);
 }
 
-static void a_missing_segment_is_found(void **state)
+TEST_IN(make_log, drop_log, a_missing_segment_is_found)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -261,7 +261,7 @@ static void a_missing_segment_is_found(void **state)
 }
 
 /* A segment whose first flush was cut off still says where the one before it ends: nothing of that may be missing. */
-static void a_segment_that_was_being_begun_vouches_for_the_one_before(void **state)
+TEST_IN(make_log, drop_log, a_segment_that_was_being_begun_vouches_for_the_one_before)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -298,9 +298,8 @@ static void write_terms(struct fixture *f)
   wal_free(w);
 }
 
-static void flushes_have_an_order(void **state)
+TEST(flushes_have_an_order)
 {
-  (void)state;
   struct fixture f = {.config = small_config()};
   write_terms(&f);
   struct writings all;
@@ -319,7 +318,7 @@ static void flushes_have_an_order(void **state)
   buf_free(&f.report);
 }
 
-static void a_cut_segment_is_found(void **state)
+TEST_IN(make_log, drop_log, a_cut_segment_is_found)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -333,7 +332,7 @@ static void a_cut_segment_is_found(void **state)
   free(all.at);
 }
 
-static void reading_that_fails_is_no_damage(void **state)
+TEST_IN(make_log, drop_log, reading_that_fails_is_no_damage)
 {
   struct fixture *f = *state;
   struct wal *w = wal_new(&f->config);
@@ -345,7 +344,7 @@ static void reading_that_fails_is_no_damage(void **state)
 }
 
 /* A lost header has its copy; with any record, also the newest, something durable is gone. */
-static void what_the_device_has_lost_is_damage(void **state)
+TEST_IN(make_log, drop_log, what_the_device_has_lost_is_damage)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -362,7 +361,7 @@ static void what_the_device_has_lost_is_damage(void **state)
   free(all.at);
 }
 
-static void where_nothing_was_written_nothing_is_lost(void **state)
+TEST_IN(make_log, drop_log, where_nothing_was_written_nothing_is_lost)
 {
   struct fixture *f = *state;
   struct writings all;
@@ -398,9 +397,8 @@ static void where_nothing_was_written_nothing_is_lost(void **state)
 }
 
 /* The second of four flushes has become zeroes, the third cannot be read, and the fourth says that the second was durable. */
-static void behind_what_is_lost_there_may_be_proof(void **state)
+TEST(behind_what_is_lost_there_may_be_proof)
 {
-  (void)state;
   struct fixture f = {.config = small_config()};
   write_terms(&f);
   struct disk_file *segment = &f.disk.files[0];
@@ -414,9 +412,8 @@ static void behind_what_is_lost_there_may_be_proof(void **state)
 }
 
 /* Each try may take the device seconds. */
-static void a_device_that_reads_nothing_is_not_asked_for_ever(void **state)
+TEST(a_device_that_reads_nothing_is_not_asked_for_ever)
 {
-  (void)state;
   struct fixture f = {.config = small_config()};
   f.config.segment_bytes = 1 << 20;
   f.w = wal_new(&f.config);
@@ -437,7 +434,7 @@ static void a_device_that_reads_nothing_is_not_asked_for_ever(void **state)
   buf_free(&f.report);
 }
 
-static void what_is_read_the_second_time_is_not_lost(void **state)
+TEST_IN(make_log, drop_log, what_is_read_the_second_time_is_not_lost)
 {
   struct fixture *f = *state;
   f->disk.lost_once = true;
@@ -450,7 +447,7 @@ static void what_is_read_the_second_time_is_not_lost(void **state)
   }
 }
 
-static void the_log_of_another_node_is_refused(void **state)
+TEST_IN(make_log, drop_log, the_log_of_another_node_is_refused)
 {
   struct fixture *f = *state;
   f->config.node = 8;
@@ -458,7 +455,7 @@ static void the_log_of_another_node_is_refused(void **state)
   assert_reported(f, "belongs to another node");
 }
 
-static void another_version_is_refused(void **state)
+TEST_IN(make_log, drop_log, another_version_is_refused)
 {
   struct fixture *f = *state;
   char *bytes = f->disk.files[0].bytes.data;
@@ -471,38 +468,11 @@ static void another_version_is_refused(void **state)
   assert_reported(f, "version 2 is not known");
 }
 
-static void a_file_under_another_number_is_refused(void **state)
+TEST_IN(make_log, drop_log, a_file_under_another_number_is_refused)
 {
   struct fixture *f = *state;
   unsigned number = f->disk.files[f->disk.count - 1].number + 1;
   struct buf *copy = &disk_create(&f->disk, number)->bytes;
   buf_append_slice(copy, buf_slice(&f->disk.files[0].bytes));
   assert_int_equal(recover_error(f), ERROR_CORRUPT);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, make_log, drop_log)
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      TEST(one_flipped_bit_in_any_record_is_found_and_named),
-      TEST(lost_blocks_are_found),
-      TEST(padding_is_nobodys),
-      TEST(a_segment_header_has_a_copy),
-      TEST(damage_in_a_snapshot_is_found),
-      TEST(a_missing_segment_is_found),
-      TEST(a_segment_that_was_being_begun_vouches_for_the_one_before),
-      cmocka_unit_test(flushes_have_an_order),
-      TEST(a_cut_segment_is_found),
-      TEST(reading_that_fails_is_no_damage),
-      TEST(what_the_device_has_lost_is_damage),
-      TEST(where_nothing_was_written_nothing_is_lost),
-      cmocka_unit_test(behind_what_is_lost_there_may_be_proof),
-      cmocka_unit_test(a_device_that_reads_nothing_is_not_asked_for_ever),
-      TEST(what_is_read_the_second_time_is_not_lost),
-      TEST(the_log_of_another_node_is_refused),
-      TEST(another_version_is_refused),
-      TEST(a_file_under_another_number_is_refused),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* A new log in place of a damaged one; and what makes damage at the very end of a log visible. */
-#include "cmocka_all.h"
 #include "support.h"
+#include "test.h"
 
 /* Three flushes, of one entry each. */
 static void write_log(struct disk *d, const struct wal_config *config, bool sealed)
@@ -48,9 +48,8 @@ static int recover_error(struct disk *d, const struct wal_config *config, uint64
   return error;
 }
 
-static void a_seal_makes_damage_in_the_last_flush_visible(void **state)
+TEST(a_seal_makes_damage_in_the_last_flush_visible)
 {
-  (void)state;
   for (int sealed = 0; sealed < 2; sealed++) {
     struct wal_config config = small_config();
     struct disk d = {0};
@@ -65,9 +64,8 @@ static void a_seal_makes_damage_in_the_last_flush_visible(void **state)
   }
 }
 
-static void a_log_goes_on_behind_its_seal(void **state)
+TEST(a_log_goes_on_behind_its_seal)
 {
-  (void)state;
   struct wal_config config = small_config();
   struct disk d = {0};
   struct buf report = {0};
@@ -92,9 +90,8 @@ static void a_log_goes_on_behind_its_seal(void **state)
 }
 
 /* Whatever is cut off, there is the damaged log or the new one. */
-static void a_new_log_takes_the_place_of_a_damaged_one(void **state)
+TEST(a_new_log_takes_the_place_of_a_damaged_one)
 {
-  (void)state;
   struct wal_config config = small_config();
   struct disk d = {0};
   uint64_t last;
@@ -146,9 +143,8 @@ static void a_new_log_takes_the_place_of_a_damaged_one(void **state)
 }
 
 /* Its beginning goes when nobody needs it any more, and the damaged files are still there. */
-static void a_new_log_outlives_its_first_segment(void **state)
+TEST(a_new_log_outlives_its_first_segment)
 {
-  (void)state;
   struct wal_config config = small_config();
   struct disk d = {0};
   struct buf report = {0};
@@ -189,15 +185,4 @@ static void a_new_log_outlives_its_first_segment(void **state)
   assert_int_equal(recover_error(&d, &config, &last), 0);
   buf_free(&report);
   disk_free(&d);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(a_seal_makes_damage_in_the_last_flush_visible),
-      cmocka_unit_test(a_log_goes_on_behind_its_seal),
-      cmocka_unit_test(a_new_log_takes_the_place_of_a_damaged_one),
-      cmocka_unit_test(a_new_log_outlives_its_first_segment),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "base/mix.h"
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 enum {
   LIST_MAX = 4000
@@ -66,9 +66,8 @@ static void append_random(struct plain *p, struct wal_ring *r, struct wal_pool *
   wal_ring_append(r, pool, p->at[i].term, p->at[i].type, slice_of(room, size));
 }
 
-static void it_is_what_a_list_would_be(void **state)
+TEST(it_is_what_a_list_would_be)
 {
-  (void)state;
   struct plain *p = memory_zeroed(1, sizeof *p);
   for (uint64_t seed = 1; seed <= 20; seed++) {
     struct prng random;
@@ -102,9 +101,8 @@ static void it_is_what_a_list_would_be(void **state)
   free(p);
 }
 
-static void a_ring_that_has_drained_gives_memory_back(void **state)
+TEST(a_ring_that_has_drained_gives_memory_back)
 {
-  (void)state;
   struct wal_pool pool = {0};
   struct wal_ring r;
   wal_ring_init(&r, 1);
@@ -122,9 +120,8 @@ static void a_ring_that_has_drained_gives_memory_back(void **state)
   wal_pool_free(&pool);
 }
 
-static void a_little_takes_little(void **state)
+TEST(a_little_takes_little)
 {
-  (void)state;
   struct wal_pool pool = {0};
   struct wal_ring r;
   wal_ring_init(&r, 1);
@@ -134,9 +131,8 @@ static void a_little_takes_little(void **state)
   wal_ring_free(&r);
 }
 
-static void bytes_never_move(void **state)
+TEST(bytes_never_move)
 {
-  (void)state;
   struct wal_pool pool = {0};
   struct wal_ring r;
   wal_ring_init(&r, 1);
@@ -152,15 +148,4 @@ static void bytes_never_move(void **state)
     assert_ptr_equal(wal_ring_at(&r, i + 1)->bytes, at[i]);
   }
   wal_ring_free(&r);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(it_is_what_a_list_would_be),
-      cmocka_unit_test(a_ring_that_has_drained_gives_memory_back),
-      cmocka_unit_test(a_little_takes_little),
-      cmocka_unit_test(bytes_never_move),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
 #include "lab/campaign/divergence.h"
 #include "lab/campaign/progress.h"
 #include "lab/campaign/report.h"
+#include "test.h"
 
 /* A fake run: what is wrong with which seeds. */
 struct fake {
@@ -117,9 +117,8 @@ static void assert_ends(const struct buf *out, const char *words)
   }
 }
 
-static void test_a_single_run(void **state)
+TEST(test_a_single_run)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(campaign(&(struct fake){0}, (struct lab_campaign){.first = 42, .last = 42}, &out), 0);
   assert_int_equal(strncmp(out.data, "seed 42: lin-kv, 5 nodes n1 to n5, 10 clients, 5/s for 60 s, no latency\n", 72), 0);
@@ -134,9 +133,8 @@ static void test_a_single_run(void **state)
   buf_free(&out);
 }
 
-static void test_a_campaign_of_one_seed_prints_the_whole_report(void **state)
+TEST(test_a_campaign_of_one_seed_prints_the_whole_report)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(swarm(&(struct fake){.invalid_from = 7, .invalid_to = 7}, 7, 7, &out), 1);
   assert_has(&out, "seed 7: lin-kv, ");
@@ -145,9 +143,8 @@ static void test_a_campaign_of_one_seed_prints_the_whole_report(void **state)
   buf_free(&out);
 }
 
-static void test_all_valid(void **state)
+TEST(test_all_valid)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(swarm(&(struct fake){0}, 1, 100, &out), 0);
   assert_has(&out, "100 seeds: 100 valid; 5 run twice, with equal traces\n");
@@ -158,9 +155,8 @@ static void test_all_valid(void **state)
   buf_free(&out);
 }
 
-static void test_failures_are_counted_and_the_quickest_is_shown(void **state)
+TEST(test_failures_are_counted_and_the_quickest_is_shown)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(swarm(&(struct fake){.invalid_from = 10, .invalid_to = 24, .unknown = 30}, 1, 40, &out), 1);
   assert_has(&out, "seed 10: INVALID: reason of 10\n");
@@ -174,9 +170,8 @@ static void test_failures_are_counted_and_the_quickest_is_shown(void **state)
   buf_free(&out);
 }
 
-static void test_unknown_alone(void **state)
+TEST(test_unknown_alone)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(swarm(&(struct fake){.unknown = 3}, 1, 5, &out), 2);
   assert_has(&out, "UNKNOWN: 1 of 5 seeds could not be judged\n");
@@ -184,9 +179,8 @@ static void test_unknown_alone(void **state)
   buf_free(&out);
 }
 
-static void test_a_process_that_dies_is_a_failed_seed(void **state)
+TEST(test_a_process_that_dies_is_a_failed_seed)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(swarm(&(struct fake){.aborts = 3}, 1, 30, &out), 1);
   assert_has(&out, "seed 3: INVALID: the process died of SIGABRT: x.c:1: f: Assertion `y' failed.\n");
@@ -196,9 +190,8 @@ static void test_a_process_that_dies_is_a_failed_seed(void **state)
   buf_free(&out);
 }
 
-static void test_what_does_not_load_stops_the_campaign(void **state)
+TEST(test_what_does_not_load_stops_the_campaign)
 {
-  (void)state;
   struct buf out = {0};
   assert_int_equal(
       campaign(&(struct fake){.broken = true}, (struct lab_campaign){.swarm = true, .first = 1, .last = 1000000, .jobs = 1}, &out), 3);
@@ -209,9 +202,8 @@ static void test_what_does_not_load_stops_the_campaign(void **state)
   buf_free(&out);
 }
 
-static void test_a_budget(void **state)
+TEST(test_a_budget)
 {
-  (void)state;
   struct buf out = {0};
   struct fake fake = {.slow = 5};
   assert_int_equal(campaign(&fake, (struct lab_campaign){.swarm = true, .first = 5, .last = UINT64_MAX, .budget_ns = 200 * SIM_MS}, &out),
@@ -221,9 +213,8 @@ static void test_a_budget(void **state)
   buf_free(&out);
 }
 
-static void test_an_interrupt_prints_what_was_found(void **state)
+TEST(test_an_interrupt_prints_what_was_found)
 {
-  (void)state;
   struct buf out = {0};
   struct fake fake = {.interrupts = 20, .invalid_from = 3, .invalid_to = 3};
   assert_int_equal(campaign(&fake, (struct lab_campaign){.swarm = true, .first = 1, .last = 100, .jobs = 1}, &out), 1);
@@ -274,9 +265,8 @@ static void read_file(const char *base, const char *name, struct buf *out)
   fclose(f);
 }
 
-static void test_keeping(void **state)
+TEST(test_keeping)
 {
-  (void)state;
   char *base = make_base();
   char deep[100];
   snprintf(deep, sizeof deep, "%s/a/b", base);
@@ -299,9 +289,8 @@ static void test_keeping(void **state)
   remove_base(base);
 }
 
-static void test_nondeterminism(void **state)
+TEST(test_nondeterminism)
 {
-  (void)state;
   char *base = make_base();
   struct buf out = {0};
   struct fake fake = {.trace_differs = true, .messages_differ = true};
@@ -321,9 +310,8 @@ static void test_nondeterminism(void **state)
   remove_base(base);
 }
 
-static void test_where_two_runs_part(void **state)
+TEST(test_where_two_runs_part)
 {
-  (void)state;
   char *base = make_base();
   char one[100], two[100];
   snprintf(one, sizeof one, "%s/one", base);
@@ -354,9 +342,8 @@ static void assert_progress(struct lab_progress_state s, const char *expected)
   buf_free(&text);
 }
 
-static void test_progress(void **state)
+TEST(test_progress)
 {
-  (void)state;
   assert_progress(
       (struct lab_progress_state){.runs = 250, .failures = 2, .virtual_ns = 5000 * SIM_S, .real_ns = 10 * SIM_S, .runs_max = 1000},
       "250/1,000 runs, 2 failed, 1 h 23 min virtual (500x), 25 runs/s, 30.0 s left");
@@ -365,9 +352,8 @@ static void test_progress(void **state)
   assert_progress((struct lab_progress_state){0}, "0 runs, 0 failed, 0.00 s virtual (0x), 0.0 runs/s");
 }
 
-static void test_times_and_counts(void **state)
+TEST(test_times_and_counts)
 {
-  (void)state;
   static const struct {
     uint64_t ns;
     const char *text;
@@ -392,25 +378,4 @@ static void test_times_and_counts(void **state)
   buf_append_char(&out, '\0');
   assert_string_equal(out.data, "999 1,000 12,345,678");
   buf_free(&out);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_a_single_run),
-      cmocka_unit_test(test_a_campaign_of_one_seed_prints_the_whole_report),
-      cmocka_unit_test(test_all_valid),
-      cmocka_unit_test(test_failures_are_counted_and_the_quickest_is_shown),
-      cmocka_unit_test(test_unknown_alone),
-      cmocka_unit_test(test_a_process_that_dies_is_a_failed_seed),
-      cmocka_unit_test(test_what_does_not_load_stops_the_campaign),
-      cmocka_unit_test(test_a_budget),
-      cmocka_unit_test(test_an_interrupt_prints_what_was_found),
-      cmocka_unit_test(test_keeping),
-      cmocka_unit_test(test_nondeterminism),
-      cmocka_unit_test(test_where_two_runs_part),
-      cmocka_unit_test(test_progress),
-      cmocka_unit_test(test_times_and_counts),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

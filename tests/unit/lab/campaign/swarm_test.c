@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 static struct lab_options with_faults(void)
 {
@@ -27,9 +27,8 @@ static void assert_describes(const struct lab_options *o, uint64_t seed, bool ca
   buf_free(&text);
 }
 
-static void test_a_single_run_has_the_defaults_of_maelstrom(void **state)
+TEST(test_a_single_run_has_the_defaults_of_maelstrom)
 {
-  (void)state;
   struct lab_options o;
   lab_options_default(&o);
   struct lab_config c;
@@ -55,9 +54,8 @@ static void test_a_single_run_has_the_defaults_of_maelstrom(void **state)
   assert_int_equal(c.clients, 5);
 }
 
-static void test_what_is_given_is_taken(void **state)
+TEST(test_what_is_given_is_taken)
 {
-  (void)state;
   struct lab_options o = with_faults();
   o.given = ~0u;
   o.base.workload = "g-set";
@@ -92,9 +90,8 @@ static void test_what_is_given_is_taken(void **state)
   assert_int_equal(c.clients, 2);
 }
 
-static void test_the_header_fixes_workload_and_node_count(void **state)
+TEST(test_the_header_fixes_workload_and_node_count)
 {
-  (void)state;
   struct lab_options o;
   lab_options_default(&o);
   strcpy(o.header.workload, "broadcast");
@@ -108,9 +105,8 @@ static void test_the_header_fixes_workload_and_node_count(void **state)
   }
 }
 
-static void test_the_header_says_how_its_workload_is_judged(void **state)
+TEST(test_the_header_says_how_its_workload_is_judged)
 {
-  (void)state;
   struct lab_options o;
   struct lab_config c;
   lab_options_default(&o);
@@ -129,9 +125,8 @@ static void test_the_header_says_how_its_workload_is_judged(void **state)
   assert_string_equal(c.consistency_models, "read-atomic");
 }
 
-static void test_transactions_differ_in_keys_and_lengths(void **state)
+TEST(test_transactions_differ_in_keys_and_lengths)
 {
-  (void)state;
   struct lab_options o;
   lab_options_default(&o);
   o.base.workload = "txn-list-append";
@@ -165,9 +160,8 @@ static void test_transactions_differ_in_keys_and_lengths(void **state)
 }
 
 /* What a seed means may never change: reports name seeds. */
-static void test_known_draws(void **state)
+TEST(test_known_draws)
 {
-  (void)state;
   struct lab_options o = with_faults();
   assert_describes(&o, 1, true,
                    "lin-kv, 2 nodes n0 to n1, 4 clients, 34/s for 33 s, no latency, keys reordered, faults partition-oneway kill pause "
@@ -193,9 +187,8 @@ static void test_known_draws(void **state)
                    "partition-oneway every 10 s");
 }
 
-static void test_one_option_leaves_the_other_draws_as_they_were(void **state)
+TEST(test_one_option_leaves_the_other_draws_as_they_were)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 30; seed++) {
     struct lab_options o = with_faults();
     struct lab_config all, some;
@@ -214,9 +207,8 @@ static void test_one_option_leaves_the_other_draws_as_they_were(void **state)
 }
 
 /* A load of a rate that was given lasts until it has done something. */
-static void test_a_low_rate_takes_longer(void **state)
+TEST(test_a_low_rate_takes_longer)
 {
-  (void)state;
   struct lab_options o = with_faults();
   struct lab_config c;
   o.given = LAB_GIVEN_RATE;
@@ -234,9 +226,8 @@ static void test_a_low_rate_takes_longer(void **state)
 
 #define SEEDS 4000
 
-static void test_ranges_and_weights(void **state)
+TEST(test_ranges_and_weights)
 {
-  (void)state;
   struct lab_options o = with_faults();
   unsigned nodes[8] = {0}, dists[4] = {0}, faults[SIM_FAULTS] = {0}, reordered = 0, per_node[5] = {0}, slow_rates = 0, no_latency = 0;
   unsigned seconds[41] = {0};
@@ -284,9 +275,8 @@ static void test_ranges_and_weights(void **state)
   assert_in_range(no_latency, SEEDS / 10, SEEDS * 15 / 100);
 }
 
-static void test_rates_are_log_uniform_when_there_is_time(void **state)
+TEST(test_rates_are_log_uniform_when_there_is_time)
 {
-  (void)state;
   struct lab_options o;
   lab_options_default(&o);
   o.given = LAB_GIVEN_TIME_LIMIT;
@@ -305,9 +295,8 @@ static void test_rates_are_log_uniform_when_there_is_time(void **state)
   assert_true(c.rate == 100);
 }
 
-static void test_at_least_one_fault(void **state)
+TEST(test_at_least_one_fault)
 {
-  (void)state;
   struct lab_options o = with_faults();
   o.base.fault_count = 1;
   for (uint64_t seed = 1; seed <= 100; seed++) {
@@ -315,22 +304,4 @@ static void test_at_least_one_fault(void **state)
     lab_draw(&o, seed, true, &c);
     assert_int_equal(c.fault_count, 1);
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_a_single_run_has_the_defaults_of_maelstrom),
-      cmocka_unit_test(test_what_is_given_is_taken),
-      cmocka_unit_test(test_the_header_fixes_workload_and_node_count),
-      cmocka_unit_test(test_the_header_says_how_its_workload_is_judged),
-      cmocka_unit_test(test_transactions_differ_in_keys_and_lengths),
-      cmocka_unit_test(test_known_draws),
-      cmocka_unit_test(test_one_option_leaves_the_other_draws_as_they_were),
-      cmocka_unit_test(test_a_low_rate_takes_longer),
-      cmocka_unit_test(test_ranges_and_weights),
-      cmocka_unit_test(test_rates_are_log_uniform_when_there_is_time),
-      cmocka_unit_test(test_at_least_one_fault),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

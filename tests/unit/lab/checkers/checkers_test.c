@@ -3,8 +3,8 @@
 #include <lauxlib.h>
 #include <lualib.h>
 
-#include "cmocka_all.h"
 #include "script/script.h"
+#include "test.h"
 
 static struct script *script;
 
@@ -68,9 +68,8 @@ static void run(const char *chunk)
   lua_settop(L, 0);
 }
 
-static void linearizable_over_keys(void **state)
+TEST(linearizable_over_keys)
 {
-  (void)state;
   run("local h = history {\n"
       "  {0, 'invoke', 'write', {0, 2}}, {0, 'ok', 'write', {0, 2}},\n"
       "  {1, 'invoke', 'read', {0, vortex_null}}, {'nemesis', 'info', 'start', 'majority'}, {1, 'ok', 'read', {0, 2}},\n"
@@ -85,9 +84,8 @@ static void linearizable_over_keys(void **state)
       "is('{done=2 key=0 op=10 ops={1 8 10} order={1 3 8} states={3 2} states_cut=false}', r.failures[1])\n");
 }
 
-static void linearizable_values_are_compared_as_json(void **state)
+TEST(linearizable_values_are_compared_as_json)
 {
-  (void)state;
   run("local function verdict(written, read, opts)\n"
       "  return core.cas_register(history {\n"
       "    {0, 'invoke', 'write', written}, {0, 'ok', 'write', written},\n"
@@ -116,9 +114,8 @@ static void linearizable_values_are_compared_as_json(void **state)
       "is('true', core.cas_register(first).valid)\n");
 }
 
-static void linearizable_failed_and_crashed_operations(void **state)
+TEST(linearizable_failed_and_crashed_operations)
 {
-  (void)state;
   run("local h = history {\n"
       "  {0, 'invoke', 'write', 1}, {0, 'ok', 'write', 1},\n"
       "  {0, 'invoke', 'cas', {1, 2}}, {0, 'fail', 'cas', {1, 2}},\n"
@@ -137,9 +134,8 @@ static void linearizable_failed_and_crashed_operations(void **state)
       "is('false', core.cas_register(h, {}).valid)\n");
 }
 
-static void linearizable_stops_at_its_budget(void **state)
+TEST(linearizable_stops_at_its_budget)
 {
-  (void)state;
   run("local list = {}\n"
       "for i = 1, 30 do list[i] = { i, 'invoke', 'write', { 'k', i } } end\n"
       "list[31] = { 31, 'invoke', 'read', { 'k' } }\n"
@@ -153,9 +149,8 @@ static void linearizable_stops_at_its_budget(void **state)
       "is('unknown', r.valid)\n");
 }
 
-static void what_is_no_history_is_told_with_its_position(void **state)
+TEST(what_is_no_history_is_told_with_its_position)
 {
-  (void)state;
   run("local function lin(list, opts) return function() return core.cas_register(list, opts or {}) end end\n"
       "raises('history%[1%]: a number, not an event', lin { 5 })\n"
       "raises('history%[1%]: process is nil', lin { {} })\n"
@@ -180,9 +175,8 @@ static void what_is_no_history_is_told_with_its_position(void **state)
       "raises('history%[1%]: value is 1.5, not an integer', core.counter, history { {3, 'invoke', 'add', 1.5} })\n");
 }
 
-static void set_full_tells_what_became_of_each_element(void **state)
+TEST(set_full_tells_what_became_of_each_element)
 {
-  (void)state;
   run("local h = history {\n"
       "  {0, 'invoke', 'broadcast', 7, 0}, {0, 'ok', 'broadcast', 7, 10},\n"
       "  {1, 'invoke', 'broadcast', 3, 10}, {1, 'ok', 'broadcast', 3, 11},\n"
@@ -202,9 +196,8 @@ static void set_full_tells_what_became_of_each_element(void **state)
       "is('nil', r.stable_latencies)\n");
 }
 
-static void set_full_lists_are_sorted_and_cut(void **state)
+TEST(set_full_lists_are_sorted_and_cut)
 {
-  (void)state;
   run("local list, all = {}, {}\n"
       "for i = 100, 1, -1 do\n"
       "  list[#list + 1] = { i, 'invoke', 'add', i, 0 }\n"
@@ -227,9 +220,8 @@ static void set_full_lists_are_sorted_and_cut(void **state)
       "is('{0=90 0.5=95 0.95=100 0.99=100 1=100}', r.stable_latencies)\n");
 }
 
-static void counter_looks_at_final_reads(void **state)
+TEST(counter_looks_at_final_reads)
 {
-  (void)state;
   run("local h = history {\n"
       "  {0, 'invoke', 'add', 3}, {0, 'ok', 'add', 3},\n"
       "  {0, 'invoke', 'add', 50}, {0, 'fail', 'add', 50},\n"
@@ -253,9 +245,8 @@ static void counter_looks_at_final_reads(void **state)
       "is('unknown', core.counter(history(list)).valid)\n");
 }
 
-static void quantiles_are_taken_as_jepsen_does(void **state)
+TEST(quantiles_are_taken_as_jepsen_does)
 {
-  (void)state;
   run("is('{1 3 5 5 5}', core.quantiles({ 5, 3, 1, 4, 2 }, { 0, 0.5, 0.95, 0.99, 1 }))\n"
       "is('{2.5}', core.quantiles({ 2.5 }, { 0.5 }))\n"
       "is('{}', core.quantiles({}, { 0.5 }))\n"
@@ -263,9 +254,8 @@ static void quantiles_are_taken_as_jepsen_does(void **state)
       "raises('not between 0 and 1', core.quantiles, { 1 }, { 2 })\n");
 }
 
-static void large_histories_are_judged(void **state)
+TEST(large_histories_are_judged)
 {
-  (void)state;
   run("local list = {}\n"
       "for i = 0, 2999 do\n"
       "  local k = i // 100\n"
@@ -297,17 +287,5 @@ static void large_histories_are_judged(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(linearizable_over_keys),
-      cmocka_unit_test(linearizable_values_are_compared_as_json),
-      cmocka_unit_test(linearizable_failed_and_crashed_operations),
-      cmocka_unit_test(linearizable_stops_at_its_budget),
-      cmocka_unit_test(what_is_no_history_is_told_with_its_position),
-      cmocka_unit_test(set_full_tells_what_became_of_each_element),
-      cmocka_unit_test(set_full_lists_are_sorted_and_cut),
-      cmocka_unit_test(counter_looks_at_final_reads),
-      cmocka_unit_test(quantiles_are_taken_as_jepsen_does),
-      cmocka_unit_test(large_histories_are_judged),
-  };
-  return cmocka_run_group_tests(tests, start, stop);
+  return test_run(start, stop);
 }

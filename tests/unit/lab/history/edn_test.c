@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 
-#include "cmocka_all.h"
 #include "guarded.h"
 #include "script/codec.h"
 #include "script/script.h"
+#include "test.h"
 
 static struct script *script;
 static struct guarded memory;
@@ -75,9 +75,8 @@ static void assert_refused(struct slice text, ptrdiff_t offset, const char *reas
 #define JSON(text, json)           assert_json(SLICE(text), json)
 #define REFUSED(text, offset, why) assert_refused(SLICE(text), offset, why)
 
-static void test_scalars(void **state)
+TEST(test_scalars)
 {
-  (void)state;
   JSON("nil", "null");
   JSON("true", "true");
   JSON("false", "false");
@@ -93,9 +92,8 @@ static void test_scalars(void **state)
   JSON(":\xc3\xa9", "\"\xc3\xa9\"");
 }
 
-static void test_numbers(void **state)
+TEST(test_numbers)
 {
-  (void)state;
   JSON("0", "0");
   JSON("-0", "0");
   JSON("+12", "12");
@@ -130,9 +128,8 @@ static void test_numbers(void **state)
   edn_close(&r);
 }
 
-static void test_malformed_numbers(void **state)
+TEST(test_malformed_numbers)
 {
-  (void)state;
   REFUSED("1/2", 0, "a ratio: only integers and decimal numbers can be read");
   REFUSED("[1 -3/4]", 3, "a ratio: only integers and decimal numbers can be read");
   REFUSED("9223372036854775808", 0, "an integer that does not fit 64 bits");
@@ -149,9 +146,8 @@ static void test_malformed_numbers(void **state)
   REFUSED("##Infinity", 0, "##Inf, ##-Inf or ##NaN expected");
 }
 
-static void test_strings_and_characters(void **state)
+TEST(test_strings_and_characters)
 {
-  (void)state;
   JSON("\"\"", "\"\"");
   JSON("\"plain\"", "\"plain\"");
   JSON("\"a\\tb\\nc\\rd\\\"e\\\\f\\bg\\fh\"", "\"a\\tb\\nc\\rd\\\"e\\\\f\\bg\\fh\"");
@@ -179,9 +175,8 @@ static void test_strings_and_characters(void **state)
   REFUSED("\\o8", 0, "no character has the name \\o8");
 }
 
-static void test_collections(void **state)
+TEST(test_collections)
 {
-  (void)state;
   JSON("[]", "[]");
   JSON("()", "[]");
   JSON("#{}", "[]");
@@ -209,9 +204,8 @@ static void test_collections(void **state)
   REFUSED(" ; all comment", 14, "a value expected, but the text ends");
 }
 
-static void test_tags_and_discards(void **state)
+TEST(test_tags_and_discards)
 {
-  (void)state;
   JSON("#inst \"2026-11-24\"", "\"2026-11-24\"");
   JSON("#jepsen.history.Op{:index 0, :f :read}", "{\"f\":\"read\",\"index\":0}");
   JSON("#:ns{:a 1}", "{\"a\":1}");
@@ -229,9 +223,8 @@ static void test_tags_and_discards(void **state)
   REFUSED("#_", 2, "a value expected, but the text ends");
 }
 
-static void test_what_is_not_edn(void **state)
+TEST(test_what_is_not_edn)
 {
-  (void)state;
   REFUSED("^{:a 1} [2]", 0, "a value expected, not '^'");
   REFUSED("'a", 0, "a value expected, not '''");
   REFUSED("`a", 0, "a value expected, not '`'");
@@ -256,9 +249,8 @@ static struct slice nest(struct buf *out, const char *open, const char *close, i
   return buf_slice(out);
 }
 
-static void test_depth_has_a_limit(void **state)
+TEST(test_depth_has_a_limit)
 {
-  (void)state;
   static const char *const pairs[][2] = {{"[", "]"}, {"(", ")"}, {"{:a ", "}"}, {"#{", "}"}, {"#t ", ""}, {"#_", " 1"}};
   struct buf text = {0};
   struct edn_reader r;
@@ -278,9 +270,8 @@ static void test_depth_has_a_limit(void **state)
   buf_free(&text);
 }
 
-static void test_one_form_after_the_other(void **state)
+TEST(test_one_form_after_the_other)
 {
-  (void)state;
   lua_State *L = script_lua(script);
   struct edn_reader r;
   assert_int_equal(read_form(&r, SLICE(":a{:b 1}\n#_:c [2] ; end")), 0);
@@ -296,16 +287,5 @@ static void test_one_form_after_the_other(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_scalars),
-      cmocka_unit_test(test_numbers),
-      cmocka_unit_test(test_malformed_numbers),
-      cmocka_unit_test(test_strings_and_characters),
-      cmocka_unit_test(test_collections),
-      cmocka_unit_test(test_tags_and_discards),
-      cmocka_unit_test(test_what_is_not_edn),
-      cmocka_unit_test(test_depth_has_a_limit),
-      cmocka_unit_test(test_one_form_after_the_other),
-  };
-  return cmocka_run_group_tests(tests, set_up, tear_down);
+  return test_run(set_up, tear_down);
 }

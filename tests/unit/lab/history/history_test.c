@@ -3,9 +3,9 @@
 
 #include <lauxlib.h>
 
-#include "cmocka_all.h"
 #include "script/codec.h"
 #include "script/script.h"
+#include "test.h"
 
 static struct script *script;
 
@@ -79,9 +79,8 @@ static void assert_refused(const char *name, const char *text, const char *expec
 
 /* ---- EDN ---- */
 
-static void test_edn_vector_list_or_sequence(void **state)
+TEST(test_edn_vector_list_or_sequence)
 {
-  (void)state;
   static const char op[] = "{:process 4, :type :invoke, :f :read, :value nil}";
   static const char *const forms[] = {"[%s\n %s]",
                                       "(%s %s)",
@@ -99,9 +98,8 @@ static void test_edn_vector_list_or_sequence(void **state)
   }
 }
 
-static void test_edn_members(void **state)
+TEST(test_edn_members)
 {
-  (void)state;
   assert_events("a.edn",
                 "{:index 7 :time 12 :type :invoke :process 0 :f :cas :value [0 [1 2]]}\n"
                 "{:type :fail :process 0 :f :cas :value [0 [1 2]] :error [:precondition-failed \"no\"]}\n"
@@ -120,9 +118,8 @@ static void test_edn_members(void **state)
                 "\"value\":\"Cut off\"}\n");
 }
 
-static void test_an_empty_history_must_say_so(void **state)
+TEST(test_an_empty_history_must_say_so)
 {
-  (void)state;
   assert_events("a.edn", "[]", HISTORY_EDN, "");
   assert_events("a.json", " [ ] ", HISTORY_JSON, "");
   assert_refused("a.edn", "", "a.edn: no operation in it");
@@ -134,9 +131,8 @@ static void test_an_empty_history_must_say_so(void **state)
 
 #define OP "{:process 4, :type :invoke, :f :read, :value nil}"
 
-static void test_malformed_edn_says_where(void **state)
+TEST(test_malformed_edn_says_where)
 {
-  (void)state;
   assert_refused("h/a.edn", "[" OP "\n {:process 4, :type :invoke, :f :read, :value 1/2}]",
                  "h/a.edn:2:47: a ratio: only integers and decimal numbers can be read");
   assert_refused("a.edn", "[" OP "\n" OP, "a.edn:1:1: '[' is never closed");
@@ -157,9 +153,8 @@ static void test_malformed_edn_says_where(void **state)
                        "a.edn:1:1: a value expected, not byte 0x7f");
 }
 
-static void test_operations_must_be_complete(void **state)
+TEST(test_operations_must_be_complete)
 {
-  (void)state;
   assert_refused("a.edn", "\n {}", "a.edn:2:2: an operation of type invoke, ok, fail or info expected, not nil");
   assert_refused("a.edn", "{:type :okay :process 1 :f :read}",
                  "a.edn:1:1: an operation of type invoke, ok, fail or info expected, not \"okay\"");
@@ -184,9 +179,8 @@ static void test_operations_must_be_complete(void **state)
                  "a.edn:1:1: an operation of type invoke, ok, fail or info expected, not \"o\\x1b[2Jk\"");
 }
 
-static void test_times_go_on(void **state)
+TEST(test_times_go_on)
 {
-  (void)state;
   assert_events("a.edn", "{:type :ok :process 1 :f :read}{:type :ok :process 1 :f :read :time -7}{:type :ok :process 1 :f :read}",
                 HISTORY_EDN,
                 "{\"f\":\"read\",\"index\":0,\"process\":1,\"time\":0,\"type\":\"ok\",\"value\":null}\n"
@@ -203,9 +197,8 @@ static void test_times_go_on(void **state)
 
 /* ---- the log ---- */
 
-static void test_log(void **state)
+TEST(test_log)
 {
-  (void)state;
   assert_events("a.log",
                 "INFO  jepsen.core - Worker 3 starting\n"
                 "INFO  jepsen.util - 4\t:invoke\t:cas\t[2 4]\n"
@@ -230,9 +223,8 @@ static void test_log(void **state)
 
 #define LINE "INFO  jepsen.util - 4\t:invoke\t:read\tnil\n"
 
-static void test_malformed_log_says_where(void **state)
+TEST(test_malformed_log_says_where)
 {
-  (void)state;
   assert_refused("a.log", LINE "INFO  jepsen.util - 4\t:invoke\t:read\n",
                  "a.log:2:21: four fields of an operation expected: process, :type, :f and value");
   assert_refused("a.log", LINE "INFO  jepsen.util - 4\t:invoke\t:write\t[1 2\n" LINE, "a.log:2:38: '[' is never closed");
@@ -246,9 +238,8 @@ static void test_malformed_log_says_where(void **state)
 
 /* ---- JSON ---- */
 
-static void test_json(void **state)
+TEST(test_json)
 {
-  (void)state;
   static const char events[] = "{\"f\":\"add\",\"index\":0,\"process\":0,\"time\":7,\"type\":\"invoke\",\"value\":9007199254740993}\n"
                                "{\"f\":\"read\",\"final\":true,\"index\":1,\"process\":1,\"time\":7,\"type\":\"ok\",\"value\":[1,[]]}\n"
                                "{\"f\":\"kill\",\"index\":2,\"process\":\"nemesis\",\"time\":7,\"type\":\"info\",\"value\":null}\n";
@@ -267,9 +258,8 @@ static void test_json(void **state)
 
 #define OBJECT "{\"process\":4,\"type\":\"invoke\",\"f\":\"read\"}"
 
-static void test_malformed_json_says_where(void **state)
+TEST(test_malformed_json_says_where)
 {
-  (void)state;
   assert_refused("a.jsonl", OBJECT "\n{\"process\":4,\"type\"\n", "a.jsonl:2:20: unexpected end of text");
   assert_refused("a.jsonl", OBJECT "\n[1]\n", "a.jsonl:2:1: an operation (an object) expected");
   assert_refused("a.jsonl", OBJECT "\n\n\n  {\"type\":\"ok\",\"f\":\"x\"}\n",
@@ -280,9 +270,8 @@ static void test_malformed_json_says_where(void **state)
 
 /* ---- the notation ---- */
 
-static void test_other_names_are_judged_by_content(void **state)
+TEST(test_other_names_are_judged_by_content)
 {
-  (void)state;
   assert_events("history", "\n  [" OP "]", HISTORY_EDN, READ(0, 0));
   assert_events("history.txt", OP, HISTORY_EDN, READ(0, 0));
   assert_events("history.txt", "; comment\n(" OP ")", HISTORY_EDN, READ(0, 0));
@@ -306,9 +295,8 @@ static void run(const char *source)
   lua_settop(L, 0);
 }
 
-static void test_module(void **state)
+TEST(test_module)
 {
-  (void)state;
   run("local events, info = history.read('[{:type :ok :process 1 :f :read :value [1]}]', 'x.edn')\n"
       "assert(#events == 1 and events[1].value[1] == 1 and info.format == 'edn' and info.failed == 'dropped')\n"
       "assert(require 'vortex.core'.is_array(events[1].value))\n"
@@ -321,9 +309,8 @@ static void test_module(void **state)
       "assert(not pcall(history.read))\n");
 }
 
-static void test_keyed(void **state)
+TEST(test_keyed)
 {
-  (void)state;
   run("local function keyed(text)\n"
       "  return history.keyed(assert(history.read(text, 'x.edn')))\n"
       "end\n"
@@ -354,20 +341,5 @@ static void test_keyed(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_edn_vector_list_or_sequence),
-      cmocka_unit_test(test_edn_members),
-      cmocka_unit_test(test_an_empty_history_must_say_so),
-      cmocka_unit_test(test_malformed_edn_says_where),
-      cmocka_unit_test(test_operations_must_be_complete),
-      cmocka_unit_test(test_times_go_on),
-      cmocka_unit_test(test_log),
-      cmocka_unit_test(test_malformed_log_says_where),
-      cmocka_unit_test(test_json),
-      cmocka_unit_test(test_malformed_json_says_where),
-      cmocka_unit_test(test_other_names_are_judged_by_content),
-      cmocka_unit_test(test_module),
-      cmocka_unit_test(test_keyed),
-  };
-  return cmocka_run_group_tests(tests, set_up, tear_down);
+  return test_run(set_up, tear_down);
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 static void assert_says_of(const char *path, const char *text, const char *workload, unsigned nodes)
 {
@@ -21,9 +21,8 @@ static void assert_says(const char *text, const char *workload, unsigned nodes)
   assert_says_of("examples/some.lua", text, workload, nodes);
 }
 
-static void test_a_workload_that_is_a_file(void **state)
+TEST(test_a_workload_that_is_a_file)
 {
-  (void)state;
   const char *line = "-- vortex-lua test -w ./load.lua --node-count 3 bank.lua\n";
   assert_says_of("bank.lua", line, "./load.lua", 3);
   assert_says_of("/x/y/bank.lua", line, "/x/y/./load.lua", 3);
@@ -44,9 +43,8 @@ static void test_a_workload_that_is_a_file(void **state)
   assert_says_of("a/b.lua", "-- vortex-lua test -w lua a/b.lua\n", "lua", 0);
 }
 
-static void test_a_command_line_of_maelstrom(void **state)
+TEST(test_a_command_line_of_maelstrom)
 {
-  (void)state;
   assert_says("#!/usr/bin/env vortex-lua\n"
               "-- Challenge 1, echo.\n"
               "--\n"
@@ -55,9 +53,8 @@ static void test_a_command_line_of_maelstrom(void **state)
               "echo", 1);
 }
 
-static void test_lines_that_go_on(void **state)
+TEST(test_lines_that_go_on)
 {
-  (void)state;
   assert_says("--   maelstrom test --bin ./b.lua -w broadcast --rate 10 \\\n"
               "--     --node-count 25 \\\n"
               "--     --nemesis partition\n",
@@ -66,18 +63,16 @@ static void test_lines_that_go_on(void **state)
   assert_says("-- maelstrom test --node-count 3 \\\r\n-- --workload lin-kv\r\n", "lin-kv", 3);
 }
 
-static void test_spellings(void **state)
+TEST(test_spellings)
 {
-  (void)state;
   assert_says("-- maelstrom test --workload=lin-kv --node-count=7\n", "lin-kv", 7);
   assert_says("-- ./vortex-lua test -w 'g-counter' x.lua\n", "g-counter", 0);
   assert_says("---   $ maelstrom test -w \"echo\"\n", "echo", 0);
   assert_says("\n\n-- first\n\n-- maelstrom test -w echo", "echo", 0);
 }
 
-static void test_consistency_models(void **state)
+TEST(test_consistency_models)
 {
-  (void)state;
   static const char text[] = "-- maelstrom test -w txn-rw-register --consistency-models read-committed,read-atomic --node-count 2\n";
   struct lab_header h;
   lab_header_parse(slice_of(text, strlen(text)), "x.lua", &h);
@@ -87,18 +82,16 @@ static void test_consistency_models(void **state)
   assert_string_equal(h.consistency_models, "");
 }
 
-static void test_the_first_one_that_names_a_workload_counts(void **state)
+TEST(test_the_first_one_that_names_a_workload_counts)
 {
-  (void)state;
   assert_says("-- vortex-lua test --seeds 100 --node-count 9 x.lua\n"
               "-- maelstrom test -w pn-counter --node-count 3\n"
               "-- maelstrom test -w echo --node-count 1\n",
               "pn-counter", 3);
 }
 
-static void test_what_is_no_command_line(void **state)
+TEST(test_what_is_no_command_line)
 {
-  (void)state;
   assert_says("", "", 0);
   assert_says("--", "", 0);
   assert_says("-- run it under maelstrom test -w echo --node-count 3\n", "", 0);
@@ -110,18 +103,16 @@ static void test_what_is_no_command_line(void **state)
   assert_says("maelstrom test -w echo\n", "", 0);
 }
 
-static void test_numbers_that_make_no_sense(void **state)
+TEST(test_numbers_that_make_no_sense)
 {
-  (void)state;
   assert_says("-- maelstrom test -w echo --node-count many\n", "echo", 0);
   assert_says("-- maelstrom test -w echo --node-count -1\n", "echo", 0);
   assert_says("-- maelstrom test -w echo --node-count 99999999999999999999\n", "echo", 0);
   assert_says("-- maelstrom test -w echo --node-count\n", "echo", 0);
 }
 
-static void test_any_bytes(void **state)
+TEST(test_any_bytes)
 {
-  (void)state;
   char *text = malloc(LAB_HEADER_BYTES);
   memset(text, '-', LAB_HEADER_BYTES);
   struct lab_header h;
@@ -137,9 +128,8 @@ static void test_any_bytes(void **state)
   free(text);
 }
 
-static void test_files(void **state)
+TEST(test_files)
 {
-  (void)state;
   char path[] = "/tmp/vortex-header-XXXXXX";
   int fd = mkstemp(path);
   FILE *f = fdopen(fd, "w");
@@ -154,21 +144,4 @@ static void test_files(void **state)
   assert_string_equal(h.workload, "");
   lab_header_read("/tmp", &h);
   assert_string_equal(h.workload, "");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_a_command_line_of_maelstrom),
-      cmocka_unit_test(test_a_workload_that_is_a_file),
-      cmocka_unit_test(test_lines_that_go_on),
-      cmocka_unit_test(test_spellings),
-      cmocka_unit_test(test_the_first_one_that_names_a_workload_counts),
-      cmocka_unit_test(test_consistency_models),
-      cmocka_unit_test(test_what_is_no_command_line),
-      cmocka_unit_test(test_numbers_that_make_no_sense),
-      cmocka_unit_test(test_any_bytes),
-      cmocka_unit_test(test_files),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 /* What the seed of a task tells the fake run to do. */
 enum deed {
@@ -221,9 +221,8 @@ static enum lab_pool_end run_pool(struct fakes *f, unsigned workers)
   return run_pool_with(f, (struct lab_pool_config){.workers = workers});
 }
 
-static void test_every_task_has_its_own_result(void **state)
+TEST(test_every_task_has_its_own_result)
 {
-  (void)state;
   static struct fakes f;
   for (int i = 0; i < 500; i++) {
     add(&f, i % 3 == 0 ? BAD : GOOD, 0);
@@ -240,9 +239,8 @@ static void test_every_task_has_its_own_result(void **state)
   }
 }
 
-static void test_one_worker_serves_many_tasks(void **state)
+TEST(test_one_worker_serves_many_tasks)
 {
-  (void)state;
   static struct fakes f;
   for (int i = 0; i < 50; i++) {
     add(&f, GOOD, 0);
@@ -253,9 +251,8 @@ static void test_one_worker_serves_many_tasks(void **state)
   }
 }
 
-static void test_deaths_are_outcomes_and_the_others_go_on(void **state)
+TEST(test_deaths_are_outcomes_and_the_others_go_on)
 {
-  (void)state;
   static struct fakes f;
   static const enum deed deeds[] = {GOOD, ABORTS, CRASHES, GOOD, EXITS, TALKS_AND_ABORTS, GOOD, GOOD};
   for (size_t i = 0; i < 8; i++) {
@@ -272,9 +269,8 @@ static void test_deaths_are_outcomes_and_the_others_go_on(void **state)
   assert_int_equal(f.seen[6].tail_len, 0); /* what another run said is not this one's */
 }
 
-static void test_much_talk_is_bounded(void **state)
+TEST(test_much_talk_is_bounded)
 {
-  (void)state;
   static struct fakes f;
   add(&f, TALKS, 0);
   add(&f, WRITES_TO_STDOUT, 0);
@@ -285,9 +281,8 @@ static void test_much_talk_is_bounded(void **state)
   assert_string_equal(f.seen[1].tail, "this goes to the captured stderr\n");
 }
 
-static void test_a_big_result(void **state)
+TEST(test_a_big_result)
 {
-  (void)state;
   static struct fakes f;
   add(&f, BIG, 0);
   add(&f, GOOD, 0);
@@ -296,9 +291,8 @@ static void test_a_big_result(void **state)
   assert_int_equal(f.seen[1].text_len, 0);
 }
 
-static void test_the_watchdog_has_a_run_done_again_exactly(void **state)
+TEST(test_the_watchdog_has_a_run_done_again_exactly)
 {
-  (void)state;
   static struct fakes f;
   add(&f, GOOD, 0);
   add(&f, SPINS, 0);
@@ -311,9 +305,8 @@ static void test_the_watchdog_has_a_run_done_again_exactly(void **state)
   assert_int_equal(f.seen[2].flags, 0);
 }
 
-static void test_runs_without_an_end_are_killed(void **state)
+TEST(test_runs_without_an_end_are_killed)
 {
-  (void)state;
   static struct fakes f;
   add(&f, SPINS_FOR_EVER, 0);
   add(&f, GOOD, 0);
@@ -326,9 +319,8 @@ static void test_runs_without_an_end_are_killed(void **state)
   assert_int_equal(f.seen[3].kind, LAB_RAN);
 }
 
-static void test_fresh_tasks_run_in_other_processes(void **state)
+TEST(test_fresh_tasks_run_in_other_processes)
 {
-  (void)state;
   static struct fakes f;
   for (int i = 0; i < 24; i++) {
     add(&f, i == 13 ? SPINS : GOOD, i % 2 == 1 ? LAB_TASK_FRESH : 0);
@@ -342,9 +334,8 @@ static void test_fresh_tasks_run_in_other_processes(void **state)
   assert_true(f.seen[1].pid != f.seen[23].pid); /* and not for ever in the same one */
 }
 
-static void test_stopping_kills_what_runs(void **state)
+TEST(test_stopping_kills_what_runs)
 {
-  (void)state;
   static struct fakes f;
   add(&f, SPINS_FOR_EVER, 0);
   for (int i = 0; i < 10; i++) {
@@ -356,9 +347,8 @@ static void test_stopping_kills_what_runs(void **state)
   assert_in_range(f.done_count, 5, 10);
 }
 
-static void test_a_signal_interrupts(void **state)
+TEST(test_a_signal_interrupts)
 {
-  (void)state;
   static struct fakes alone, beside;
   add(&alone, GOOD, 0);
   add(&alone, WAITS_FOR_SIGNAL, 0);
@@ -380,9 +370,8 @@ static void fail_to_exec(void *arg, int tasks_fd, int results_fd, unsigned numbe
   errno = number == 1 ? ENOENT : EPERM;
 }
 
-static void test_a_process_that_cannot_be_started_is_a_death(void **state)
+TEST(test_a_process_that_cannot_be_started_is_a_death)
 {
-  (void)state;
   static struct fakes f;
   add(&f, GOOD, LAB_TASK_FRESH);
   add(&f, GOOD, 0);
@@ -393,29 +382,9 @@ static void test_a_process_that_cannot_be_started_is_a_death(void **state)
   assert_int_equal(f.seen[1].kind, LAB_RAN);
 }
 
-static void test_names_of_signals(void **state)
+TEST(test_names_of_signals)
 {
-  (void)state;
   assert_string_equal(lab_signal_name(SIGABRT), "SIGABRT");
   assert_string_equal(lab_signal_name(SIGSEGV), "SIGSEGV");
   assert_string_equal(lab_signal_name(99), "signal 99");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_every_task_has_its_own_result),
-      cmocka_unit_test(test_one_worker_serves_many_tasks),
-      cmocka_unit_test(test_deaths_are_outcomes_and_the_others_go_on),
-      cmocka_unit_test(test_much_talk_is_bounded),
-      cmocka_unit_test(test_a_big_result),
-      cmocka_unit_test(test_the_watchdog_has_a_run_done_again_exactly),
-      cmocka_unit_test(test_runs_without_an_end_are_killed),
-      cmocka_unit_test(test_fresh_tasks_run_in_other_processes),
-      cmocka_unit_test(test_stopping_kills_what_runs),
-      cmocka_unit_test(test_a_signal_interrupts),
-      cmocka_unit_test(test_a_process_that_cannot_be_started_is_a_death),
-      cmocka_unit_test(test_names_of_signals),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer)
@@ -96,9 +96,8 @@ static uint64_t churn(struct arena *a, uint64_t seed, bool trims)
   return hash;
 }
 
-static void test_objects_keep_their_bytes_and_addresses_repeat(void **state)
+TEST(test_objects_keep_their_bytes_and_addresses_repeat)
 {
-  (void)state;
   struct arena *a = arena_open(3);
   uint64_t first = churn(a, 1, false);
   arena_reset(a);
@@ -109,17 +108,15 @@ static void test_objects_keep_their_bytes_and_addresses_repeat(void **state)
   assert_true(churn(a, 1, false) == first);
 }
 
-static void test_arenas_lie_side_by_side(void **state)
+TEST(test_arenas_lie_side_by_side)
 {
-  (void)state;
   char *first = (char *)arena_open(0);
   char *later = (char *)arena_open(200);
   assert_int_equal(later - first, 200 * ARENA_BYTES);
 }
 
-static void test_the_last_object_grows_where_it_is(void **state)
+TEST(test_the_last_object_grows_where_it_is)
 {
-  (void)state;
   struct arena *a = arena_open(1);
   void *p = arena_realloc(a, NULL, 0, 100);
   assert_ptr_equal(arena_realloc(a, p, 100, 200000), p);
@@ -129,9 +126,8 @@ static void test_the_last_object_grows_where_it_is(void **state)
   assert_ptr_not_equal(arena_realloc(a, p, 3000, 5000), p);
 }
 
-static void test_full_is_no_memory_and_shrinking_still_works(void **state)
+TEST(test_full_is_no_memory_and_shrinking_still_works)
 {
-  (void)state;
   struct arena *a = arena_open(1);
   assert_null(arena_realloc(a, NULL, 0, ARENA_BYTES));
   assert_null(arena_realloc(a, NULL, 0, ARENA_BYTES + 1));
@@ -166,9 +162,8 @@ static long resident_kb(void)
   return resident * 4;
 }
 
-static void test_a_reset_gives_memory_back(void **state)
+TEST(test_a_reset_gives_memory_back)
 {
-  (void)state;
 #if defined(__SANITIZE_THREAD__) || defined(SHADOWED)
   skip();
 #endif
@@ -182,9 +177,8 @@ static void test_a_reset_gives_memory_back(void **state)
   assert_true(resident_kb() - before < 20000); /* a sanitizer's shadow stays */
 }
 
-static void test_trimmed_or_not_objects_keep_their_bytes(void **state)
+TEST(test_trimmed_or_not_objects_keep_their_bytes)
 {
-  (void)state;
   struct arena *a = arena_open(3);
   uint64_t first = churn(a, 1, true);
   arena_reset(a);
@@ -197,9 +191,8 @@ static void test_trimmed_or_not_objects_keep_their_bytes(void **state)
   assert_ptr_equal(arena_realloc(a, NULL, 0, 16), p);
 }
 
-static void test_trimming_gives_memory_back_and_uses_it_again(void **state)
+TEST(test_trimming_gives_memory_back_and_uses_it_again)
 {
-  (void)state;
 #if defined(__SANITIZE_THREAD__) || defined(SHADOWED)
   skip();
 #endif
@@ -231,9 +224,8 @@ static void test_trimming_gives_memory_back_and_uses_it_again(void **state)
 }
 
 #ifdef WATCHED
-static void test_what_is_freed_is_watched(void **state)
+TEST(test_what_is_freed_is_watched)
 {
-  (void)state;
   struct arena *a = arena_open(1);
   static const size_t sizes[] = {8, 16, 100, 256, 257, 5000, 100000};
   for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
@@ -274,9 +266,8 @@ static char *run(unsigned number)
   return text;
 }
 
-static void test_a_state_finds_the_same_addresses_again(void **state)
+TEST(test_a_state_finds_the_same_addresses_again)
 {
-  (void)state;
   char *first = run(5);
   char *again = run(5);
   char *other = run(6);
@@ -287,9 +278,8 @@ static void test_a_state_finds_the_same_addresses_again(void **state)
   free(other);
 }
 
-static void test_lua_without_memory_raises(void **state)
+TEST(test_lua_without_memory_raises)
 {
-  (void)state;
   struct arena *a = arena_open(7);
   lua_State *L = arena_newstate(arena_realloc, a);
   luaL_openlibs(L);
@@ -306,9 +296,8 @@ static void note_place(void *arg)
   *(uintptr_t *)arg = (uintptr_t)&here;
 }
 
-static void test_the_stack_lies_where_it_lay(void **state)
+TEST(test_the_stack_lies_where_it_lay)
 {
-  (void)state;
   uintptr_t first = 0;
   uintptr_t again = 0;
   arena_call(note_place, &first);
@@ -318,24 +307,4 @@ static void test_the_stack_lies_where_it_lay(void **state)
   uintptr_t base = (uintptr_t)arena_open(0);
   assert_true(first < base && base - first < UINT64_C(1) << 30);
 #endif
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_objects_keep_their_bytes_and_addresses_repeat),
-      cmocka_unit_test(test_arenas_lie_side_by_side),
-      cmocka_unit_test(test_the_last_object_grows_where_it_is),
-      cmocka_unit_test(test_full_is_no_memory_and_shrinking_still_works),
-      cmocka_unit_test(test_a_reset_gives_memory_back),
-      cmocka_unit_test(test_trimmed_or_not_objects_keep_their_bytes),
-      cmocka_unit_test(test_trimming_gives_memory_back_and_uses_it_again),
-#ifdef WATCHED
-      cmocka_unit_test(test_what_is_freed_is_watched),
-#endif
-      cmocka_unit_test(test_a_state_finds_the_same_addresses_again),
-      cmocka_unit_test(test_lua_without_memory_raises),
-      cmocka_unit_test(test_the_stack_lies_where_it_lay),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

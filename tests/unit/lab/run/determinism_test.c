@@ -8,9 +8,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
 #include "lab/run/arena.h"
 #include "script/script.h"
+#include "test.h"
 
 static char path[64];
 static const char *self; /* not /proc/self/exe, which may be valgrind */
@@ -143,9 +143,8 @@ static const char *line_of(const char *text, const char *name, int slot)
   return lines[slot];
 }
 
-static void test_surroundings_do_not_show(void **state)
+TEST(test_surroundings_do_not_show)
 {
-  (void)state;
   static const struct surroundings others[] = {
       {"12345", 0, false, NULL},    {"12345", 0, false, NULL},
       {"12345", 1, false, NULL},    {"12345", 17, false, NULL},
@@ -162,9 +161,8 @@ static void test_surroundings_do_not_show(void **state)
   assert_memory_equal(first, first + half, half);
 }
 
-static void test_another_seed_shows(void **state)
+TEST(test_another_seed_shows)
 {
-  (void)state;
   const char *one = run(&(struct surroundings){"1", 0, false, NULL}, 0);
   const char *two = run(&(struct surroundings){"2", 0, false, NULL}, 1);
   static const char *const differing[] = {"strings", "sort", "random", "time"};
@@ -200,9 +198,5 @@ int main(int argc, char **argv)
     arena_call(show, &seed);
     return 0;
   }
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_surroundings_do_not_show),
-      cmocka_unit_test(test_another_seed_shows),
-  };
-  return cmocka_run_group_tests(tests, write_source, remove_source);
+  return test_run(write_source, remove_source);
 }

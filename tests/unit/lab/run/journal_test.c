@@ -5,8 +5,8 @@
 #include <lualib.h>
 #include <stdio.h>
 
-#include "cmocka_all.h"
 #include "lab/run/recorder.h"
+#include "test.h"
 
 enum {
   C1,
@@ -91,9 +91,8 @@ static void expect_message(const struct world *w, size_t i, const char *type, co
   assert_string_equal(found, wanted);
 }
 
-static void test_none_without_being_asked_for(void **state)
+TEST(test_none_without_being_asked_for)
 {
-  (void)state;
   struct world w;
   open_world(&w, false);
   ask(&w, 0, "\"type\":\"read\",\"msg_id\":1");
@@ -102,9 +101,8 @@ static void test_none_without_being_asked_for(void **state)
   close_world(&w);
 }
 
-static void test_messages_belong_to_the_operation_that_brought_them_about(void **state)
+TEST(test_messages_belong_to_the_operation_that_brought_them_about)
 {
-  (void)state;
   struct world w;
   open_world(&w, true);
   say(&w, N1, "n0", "\"type\":\"heartbeat\"");
@@ -121,9 +119,8 @@ static void test_messages_belong_to_the_operation_that_brought_them_about(void *
   close_world(&w);
 }
 
-static void test_a_reply_belongs_to_what_it_answers(void **state)
+TEST(test_a_reply_belongs_to_what_it_answers)
 {
-  (void)state;
   struct world w;
   open_world(&w, true);
   ask(&w, 4, "\"type\":\"write\",\"msg_id\":8");
@@ -139,9 +136,8 @@ static void test_a_reply_belongs_to_what_it_answers(void **state)
   close_world(&w);
 }
 
-static void test_every_fate_is_noted_with_its_message(void **state)
+TEST(test_every_fate_is_noted_with_its_message)
 {
-  (void)state;
   struct world w;
   open_world(&w, true);
   sim_net_lose(w.sim, 0, 1000000);
@@ -171,9 +167,8 @@ static void test_every_fate_is_noted_with_its_message(void **state)
   close_world(&w);
 }
 
-static void test_lua_reads_a_stretch_of_it(void **state)
+TEST(test_lua_reads_a_stretch_of_it)
 {
-  (void)state;
   static const char script[] = "local j = ...\n"
                                "local all, late = j.messages(), j.messages(3000000)\n"
                                "assert(#all == 6 and j.count() == 6 and #late == 1 and j.count(3000000) == 1 and #j.messages(0, 0) == 2)\n"
@@ -208,16 +203,4 @@ static void test_lua_reads_a_stretch_of_it(void **state)
   }
   lua_close(L);
   close_world(&w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_none_without_being_asked_for),
-      cmocka_unit_test(test_messages_belong_to_the_operation_that_brought_them_about),
-      cmocka_unit_test(test_a_reply_belongs_to_what_it_answers),
-      cmocka_unit_test(test_every_fate_is_noted_with_its_message),
-      cmocka_unit_test(test_lua_reads_a_stretch_of_it),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

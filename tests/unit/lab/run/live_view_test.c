@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 /* What is written to stderr between begin() and end(). */
 static int kept_stderr;
@@ -45,9 +45,8 @@ static struct live_view opened(const char *node, bool color)
   return v;
 }
 
-static void test_fates(void **state)
+TEST(test_fates)
 {
-  (void)state;
   const char *out = "{\"src\":\"n1\",\"dest\":\"n2\",\"body\":{\"type\":\"go\",\"msg_id\":7,\"a\":{\"b\":[1]}}}";
   const char *in = "{\"src\":\"n2\",\"dest\":\"n1\",\"body\":{\"in_reply_to\":7,\"type\":\"go_ok\"}}";
   begin();
@@ -68,9 +67,8 @@ static void test_fates(void **state)
                              "       5.000  -x refused: no JSON: nonsense\n");
 }
 
-static void test_what_it_sends_to_itself(void **state)
+TEST(test_what_it_sends_to_itself)
 {
-  (void)state;
   const char *line = "{\"src\":\"n1\",\"dest\":\"n1\",\"body\":{\"type\":\"go\"}}";
   begin();
   struct live_view v = opened("n1", false);
@@ -80,9 +78,8 @@ static void test_what_it_sends_to_itself(void **state)
   assert_string_equal(end(), "          ms  n1\n       0.000  -> n1     go\n       1.000  <- n1     go\n");
 }
 
-static void test_messages_of_raft(void **state)
+TEST(test_messages_of_raft)
 {
-  (void)state;
   const char *line = "{\"src\":\"n1\",\"dest\":\"n2\",\"body\":{\"type\":\"raft_vote\",\"term\":1}}";
   begin();
   struct live_view without = opened("n1", false);
@@ -95,9 +92,8 @@ static void test_messages_of_raft(void **state)
 }
 
 /* A long body is cut between two characters. */
-static void test_long_bodies(void **state)
+TEST(test_long_bodies)
 {
-  (void)state;
   for (int shift = 0; shift < 3; shift++) {
     struct buf line = {0};
     buf_printf(&line, "{\"src\":\"n1\",\"dest\":\"n2\",\"body\":{\"type\":\"t\",\"%.*s\":\"", 1 + shift, "abc");
@@ -117,9 +113,8 @@ static void test_long_bodies(void **state)
   }
 }
 
-static void test_events(void **state)
+TEST(test_events)
 {
-  (void)state;
   begin();
   struct live_view v = opened("n1", true);
   live_view_event(&v, 0, "node", "n1", of("kill"));
@@ -138,9 +133,8 @@ static void test_events(void **state)
                              "       0.000  \033[31m--\033[0m error: bad\n");
 }
 
-static void test_nodes_that_there_are_not(void **state)
+TEST(test_nodes_that_there_are_not)
 {
-  (void)state;
   struct lab_config config = {.nodes = 3, .first_name = 1, .view = "n0"};
   struct buf why = {0};
   struct live_view v;
@@ -152,17 +146,4 @@ static void test_nodes_that_there_are_not(void **state)
   assert_int_equal(live_view_open(&v, &config, &why), 0);
   live_view_event(&v, 0, "node", "n1", of("kill")); /* nobody looks */
   live_view_close(&v);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_fates),
-      cmocka_unit_test(test_what_it_sends_to_itself),
-      cmocka_unit_test(test_messages_of_raft),
-      cmocka_unit_test(test_long_bodies),
-      cmocka_unit_test(test_events),
-      cmocka_unit_test(test_nodes_that_there_are_not),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

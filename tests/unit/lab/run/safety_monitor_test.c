@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/mix.h"
-#include "cmocka_all.h"
 #include "replica/group.h"
+#include "test.h"
 
 /* One member of a group of one. Its log is durable at once. */
 struct member {
@@ -130,9 +130,8 @@ static void deny(const struct member *m, uint64_t session, uint64_t sequence)
 
 /* ---- tests ---- */
 
-static void nothing_is_wrong_with_a_run_that_is_right(void **state)
+TEST(nothing_is_wrong_with_a_run_that_is_right)
 {
-  (void)state;
   struct world w;
   struct member a;
   struct member b;
@@ -164,9 +163,8 @@ static void nothing_is_wrong_with_a_run_that_is_right(void **state)
   close_world(&w);
 }
 
-static void who_leads_is_known_by_its_index(void **state)
+TEST(who_leads_is_known_by_its_index)
 {
-  (void)state;
   struct world w;
   struct member a;
   struct member b;
@@ -187,9 +185,8 @@ static void who_leads_is_known_by_its_index(void **state)
   close_world(&w);
 }
 
-static void a_command_that_takes_effect_twice_is_found(void **state)
+TEST(a_command_that_takes_effect_twice_is_found)
 {
-  (void)state;
   struct world w;
   struct member a;
   open_world(&w);
@@ -206,9 +203,8 @@ static void a_command_that_takes_effect_twice_is_found(void **state)
 }
 
 /* A node has said that a proposal can never be applied: it must not have been, nor be later. */
-static void a_denied_command_that_takes_effect_is_found(void **state)
+TEST(a_denied_command_that_takes_effect_is_found)
 {
-  (void)state;
   for (int late = 0; late < 2; late++) {
     struct world w;
     struct member a;
@@ -234,9 +230,8 @@ static void a_denied_command_that_takes_effect_is_found(void **state)
   }
 }
 
-static void what_the_watch_finds_is_told_with_names_and_advice(void **state)
+TEST(what_the_watch_finds_is_told_with_names_and_advice)
 {
-  (void)state;
   struct world w;
   struct member a;
   open_world(&w);
@@ -253,9 +248,8 @@ static void what_the_watch_finds_is_told_with_names_and_advice(void **state)
   close_world(&w);
 }
 
-static void an_apply_that_differs_comes_with_advice(void **state)
+TEST(an_apply_that_differs_comes_with_advice)
 {
-  (void)state;
   struct world w;
   struct member a;
   open_world(&w);
@@ -268,14 +262,4 @@ static void an_apply_that_differs_comes_with_advice(void **state)
   assert_non_null(strstr(safety_monitor_advice(w.monitor), "order of pairs"));
   end(&a);
   close_world(&w);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(nothing_is_wrong_with_a_run_that_is_right),          cmocka_unit_test(who_leads_is_known_by_its_index),
-      cmocka_unit_test(a_command_that_takes_effect_twice_is_found),         cmocka_unit_test(a_denied_command_that_takes_effect_is_found),
-      cmocka_unit_test(what_the_watch_finds_is_told_with_names_and_advice), cmocka_unit_test(an_apply_that_differs_comes_with_advice),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
 #include "lab/run/arena.h"
 #include "script/script.h"
 #include "sim/node.h"
+#include "test.h"
 
 struct world {
   struct sim *sim;
@@ -107,9 +107,8 @@ static void run_asserts(const char *source)
   finish(&w);
 }
 
-static void test_time_is_virtual(void **state)
+TEST(test_time_is_virtual)
 {
-  (void)state;
   struct world w;
   run(&w, 1, "print(os.time(), os.date('%Y-%m-%d'), os.date('!%H'), os.clock() == require 'vortex.core'.now())");
   char expected[100];
@@ -124,9 +123,8 @@ static void test_time_is_virtual(void **state)
 }
 
 /* os.time of tables must do what stock Lua does where local time is UTC. */
-static void test_dates_are_as_in_stock_lua(void **state)
+TEST(test_dates_are_as_in_stock_lua)
 {
-  (void)state;
   static const char compare[] =
       "local out = {}\n"
       "local seed = 1 local function draw(n) seed = (seed * 1103515245 + 12345) % 2147483648 return seed // 65536 % n end\n"
@@ -162,9 +160,8 @@ static void test_dates_are_as_in_stock_lua(void **state)
   unsetenv("TZ");
 }
 
-static void test_random_comes_from_the_world(void **state)
+TEST(test_random_comes_from_the_world)
 {
-  (void)state;
   static const char source[] = "print(math.random(1 << 40), math.random(), math.random(0), math.random(6), math.random(-3, 3))";
   struct world one;
   struct world same;
@@ -190,9 +187,8 @@ static void test_random_comes_from_the_world(void **state)
               "for i = 1, 6 do assert(seen[i]) end for i = -2, 2 do assert(seen[i * 10]) end");
 }
 
-static void test_random_errors_are_stock_luas(void **state)
+TEST(test_random_errors_are_stock_luas)
 {
-  (void)state;
   static const char source[] = "local out = {}\n"
                                "for _, a in ipairs { { -1 }, { 2, 1 }, { 'x' }, { 1.5 }, { 1, {} }, { nil, 1 } } do\n"
                                "  local _, err = pcall(math.random, table.unpack(a, 1, a[2] and 2 or #a)) out[#out + 1] = tostring(err)\n"
@@ -211,9 +207,8 @@ static void test_random_errors_are_stock_luas(void **state)
   lua_close(L);
 }
 
-static void test_a_seed_of_its_own_gives_stock_luas_sequence(void **state)
+TEST(test_a_seed_of_its_own_gives_stock_luas_sequence)
 {
-  (void)state;
   static const char source[] = "math.randomseed(42) local a = { math.random(1000), math.random(), math.random(0) }\n"
                                "math.randomseed(1, 2) a[4] = math.random(1 << 50)\n"
                                "print(table.concat(a, ' '))";
@@ -241,9 +236,8 @@ static void test_a_seed_of_its_own_gives_stock_luas_sequence(void **state)
   free(text);
 }
 
-static void test_what_cannot_be_repeated_is_refused(void **state)
+TEST(test_what_cannot_be_repeated_is_refused)
 {
-  (void)state;
   run_asserts(
       "local cases = {\n"
       "  ['io.open'] = { io.open, '/etc/passwd' }, ['io.lines'] = { io.lines, 'x' }, ['io.popen'] = { io.popen, 'ls' },\n"
@@ -261,9 +255,8 @@ static void test_what_cannot_be_repeated_is_refused(void **state)
       "assert(os.getenv 'HOME' == nil and os.getenv 'PATH' == nil)");
 }
 
-static void test_modules(void **state)
+TEST(test_modules)
 {
-  (void)state;
   run_asserts("local cjson, safe = require 'cjson', require 'cjson.safe'\n"
               "for _, c in ipairs { cjson, safe, cjson.new(), safe.new() } do\n"
               "  assert(c.encode { 1, 'x' } == '[1,\"x\"]' and c.decode('[1.5]')[1] == 1.5)\n"
@@ -308,9 +301,8 @@ static void test_modules(void **state)
   buf_free(&source);
 }
 
-static void test_everything_written_goes_to_the_log(void **state)
+TEST(test_everything_written_goes_to_the_log)
 {
-  (void)state;
   struct world w;
   run(&w, 1,
       "print('a', 1) io.write('b\\n') io.stdout:write('c', 2, '\\n'):write('d\\n') io.stderr:write('e\\n')\n"
@@ -319,9 +311,8 @@ static void test_everything_written_goes_to_the_log(void **state)
   finish(&w);
 }
 
-static void test_exit_ends_the_node(void **state)
+TEST(test_exit_ends_the_node)
 {
-  (void)state;
   struct world w;
   run(&w, 1, "require 'vortex'.after(0.1, function() os.exit(0) end) require 'vortex'.after(0.2, function() print 'alive' end)");
   const char init[] =
@@ -336,9 +327,8 @@ static void test_exit_ends_the_node(void **state)
   finish(&w);
 }
 
-static void test_a_state_without_a_node(void **state)
+TEST(test_a_state_without_a_node)
 {
-  (void)state;
   struct script *s = script_new(&(struct script_config){
       .path = "none", .alloc = arena_realloc, .alloc_arg = arena_open(0), .newstate = arena_newstate, .open = sandbox_open});
   lua_State *L = script_lua(s);
@@ -348,21 +338,4 @@ static void test_a_state_without_a_node(void **state)
     fail_msg("%s", lua_tostring(L, -1));
   }
   script_abandon(s);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_time_is_virtual),
-      cmocka_unit_test(test_dates_are_as_in_stock_lua),
-      cmocka_unit_test(test_random_comes_from_the_world),
-      cmocka_unit_test(test_random_errors_are_stock_luas),
-      cmocka_unit_test(test_a_seed_of_its_own_gives_stock_luas_sequence),
-      cmocka_unit_test(test_what_cannot_be_repeated_is_refused),
-      cmocka_unit_test(test_modules),
-      cmocka_unit_test(test_everything_written_goes_to_the_log),
-      cmocka_unit_test(test_exit_ends_the_node),
-      cmocka_unit_test(test_a_state_without_a_node),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

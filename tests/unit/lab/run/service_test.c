@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
-#include "cmocka_all.h"
+#include "test.h"
 #include "json/iter.h"
 
 #define SEED 7 /* where a test needs something to be drawn, it says so */
@@ -121,7 +121,7 @@ static int read_k(struct fixture *f, unsigned peer, const char *service)
 
 /* ---- lin-kv ---- */
 
-static void test_lin_kv_is_a_map(void **state)
+TEST_IN(as_maelstrom, teardown, test_lin_kv_is_a_map)
 {
   struct fixture *f = *state;
   assert_string_equal(ask(f, 0, "lin-kv", "\"type\":\"read\",\"key\":1"), "\"error\" 20 ");
@@ -140,7 +140,7 @@ static void test_lin_kv_is_a_map(void **state)
 /* ---- seq-kv ---- */
 
 /* n0 sees what it has written; n1 does, once it has changed something itself. */
-static void test_seq_kv_shows_what_one_changed(void **state)
+TEST_IN(as_maelstrom, teardown, test_seq_kv_shows_what_one_changed)
 {
   struct fixture *f = *state;
   for (int i = 0; i < 100; i++) {
@@ -151,7 +151,7 @@ static void test_seq_kv_shows_what_one_changed(void **state)
   assert_int_equal(read_k(f, 1, "seq-kv"), 99);
 }
 
-static void test_seq_kv_moves_on_when_it_changes(void **state)
+TEST_IN(as_maelstrom, teardown, test_seq_kv_moves_on_when_it_changes)
 {
   struct fixture *f = *state;
   ask(f, 1, "seq-kv", "\"type\":\"write\",\"key\":\"same\",\"value\":1");
@@ -179,7 +179,7 @@ static void test_seq_kv_moves_on_when_it_changes(void **state)
 }
 
 /* What clients read that have seen nothing yet: how old it can be, and how new. */
-static void test_seq_kv_remembers_32_states(void **state)
+TEST_IN(as_maelstrom, teardown, test_seq_kv_remembers_32_states)
 {
   struct fixture *f = *state;
   int oldest = INT32_MAX;
@@ -208,7 +208,7 @@ static void test_seq_kv_remembers_32_states(void **state)
   assert_int_equal(newest, 99);
 }
 
-static void test_a_seq_kv_of_one_state_is_always_fresh(void **state)
+TEST_IN(always_fresh, teardown, test_a_seq_kv_of_one_state_is_always_fresh)
 {
   struct fixture *f = *state;
   for (int i = 0; i < 50; i++) {
@@ -219,7 +219,7 @@ static void test_a_seq_kv_of_one_state_is_always_fresh(void **state)
 
 /* ---- lww-kv ---- */
 
-static void test_lww_kv_agrees_in_the_end(void **state)
+TEST_IN(as_maelstrom, teardown, test_lww_kv_agrees_in_the_end)
 {
   struct fixture *f = *state;
   bool stale = false;
@@ -236,7 +236,7 @@ static void test_lww_kv_agrees_in_the_end(void **state)
   }
 }
 
-static void test_lww_kv_creates_by_write_only(void **state)
+TEST_IN(as_maelstrom, teardown, test_lww_kv_creates_by_write_only)
 {
   struct fixture *f = *state;
   static const char cas[] = "\"type\":\"cas\",\"key\":1,\"from\":0,\"to\":5,\"create_if_not_exists\":true";
@@ -258,7 +258,7 @@ static int count_reads(struct fixture *f, int value, int other)
 }
 
 /* One of three replicas has it, until all have. */
-static void test_lww_kv_keeps_apart_until_it_is_time(void **state)
+TEST_IN(seldom_merged, teardown, test_lww_kv_keeps_apart_until_it_is_time)
 {
   struct fixture *f = *state;
   assert_int_equal(read_k(f, 0, "lww-kv"), -1); /* the first request ends in a merge of nothing */
@@ -274,26 +274,10 @@ static void test_lww_kv_keeps_apart_until_it_is_time(void **state)
 
 /* ---- lin-tso ---- */
 
-static void test_lin_tso_counts(void **state)
+TEST_IN(as_maelstrom, teardown, test_lin_tso_counts)
 {
   struct fixture *f = *state;
   assert_string_equal(ask(f, 0, "lin-tso", "\"type\":\"ts\""), "\"ts_ok\" 0 ");
   assert_string_equal(ask(f, 1, "lin-tso", "\"type\":\"ts\""), "\"ts_ok\" 1 ");
   assert_string_equal(ask(f, 1, "lin-tso", "\"type\":\"read\",\"key\":1"), "");
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test_setup_teardown(test_lin_kv_is_a_map, as_maelstrom, teardown),
-      cmocka_unit_test_setup_teardown(test_seq_kv_shows_what_one_changed, as_maelstrom, teardown),
-      cmocka_unit_test_setup_teardown(test_seq_kv_moves_on_when_it_changes, as_maelstrom, teardown),
-      cmocka_unit_test_setup_teardown(test_seq_kv_remembers_32_states, as_maelstrom, teardown),
-      cmocka_unit_test_setup_teardown(test_a_seq_kv_of_one_state_is_always_fresh, always_fresh, teardown),
-      cmocka_unit_test_setup_teardown(test_lww_kv_agrees_in_the_end, as_maelstrom, teardown),
-      cmocka_unit_test_setup_teardown(test_lww_kv_creates_by_write_only, as_maelstrom, teardown),
-      cmocka_unit_test_setup_teardown(test_lww_kv_keeps_apart_until_it_is_time, seldom_merged, teardown),
-      cmocka_unit_test_setup_teardown(test_lin_tso_counts, as_maelstrom, teardown),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

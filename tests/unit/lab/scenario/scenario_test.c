@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmocka_all.h"
 #include "lab/campaign/swarm.h"
 #include "lab/run/trial.h"
 #include "lab/scenario/scenario.h"
 #include "script/script.h"
+#include "test.h"
 
 static struct script_cache *cache;
 
@@ -81,9 +81,8 @@ static void assert_repeats(const char *script, const char *workload, uint64_t se
   lab_result_free(&quiet);
 }
 
-static void test_a_written_run_happens_again(void **state)
+TEST(test_a_written_run_happens_again)
 {
-  (void)state;
   for (uint64_t seed = 1; seed <= 3; seed++) {
     assert_repeats(VORTEX_SOURCE "/tests/campaigns/correct/lin_kv_abd.lua", "lin-kv", seed);
     assert_repeats(VORTEX_SOURCE "/tests/campaigns/broken/g_set_lost_update.lua", "g-set", seed);
@@ -112,9 +111,8 @@ static void assert_refused(const char *text, const char *expected)
   lab_scenario_free(&s);
 }
 
-static void test_what_is_no_scenario(void **state)
+TEST(test_what_is_no_scenario)
 {
-  (void)state;
   static const char *const cases[][2] = {
       {"", "line 1, column 1: "},
       {"{\n  \"scenario\" 1}", "line 2, column 14: "},
@@ -165,9 +163,8 @@ static void test_what_is_no_scenario(void **state)
 }
 
 /* A scenario that a person has written: what is left out has a meaning. */
-static void test_a_scenario_by_hand(void **state)
+TEST(test_a_scenario_by_hand)
 {
-  (void)state;
   static const char text[] = RUN "\"operations\": [{\"at_ms\": 1.5, \"client\": 1, \"f\": \"read\"}],\n"
                                  "\"faults\": [{\"fault\": \"kill\", \"nodes\": [\"n2\"], \"begin_ms\": 2}],\n"
                                  "\"messages\": [{\"from\": \"n1\", \"to\": \"n2\", \"type\": \"a\", \"lost\": true}]}";
@@ -188,13 +185,8 @@ static void test_a_scenario_by_hand(void **state)
 
 int main(void)
 {
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_a_written_run_happens_again),
-      cmocka_unit_test(test_what_is_no_scenario),
-      cmocka_unit_test(test_a_scenario_by_hand),
-  };
   cache = script_cache_new();
-  int failed = cmocka_run_group_tests(tests, NULL, NULL);
+  int failed = test_run(NULL, NULL);
   script_cache_free(cache);
   return failed;
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/prng.h"
-#include "cmocka_all.h"
+#include "test.h"
 
 #define THINGS_MAX 3000
 #define OPEN_MAX   8
@@ -87,9 +87,8 @@ static void assert_list(const struct outcome *o, size_t len, const size_t *list)
   }
 }
 
-static void test_what_is_needed_stays(void **state)
+TEST(test_what_is_needed_stays)
 {
-  (void)state;
   static struct outcome o;
   minimize(2000, MINIMIZE_ANY, needs_three, 1, 1, &o);
   assert_list(&o, 3, (size_t[]){7, 1000, 1999});
@@ -106,9 +105,8 @@ static void test_what_is_needed_stays(void **state)
   assert_int_equal(o.questions, 0);
 }
 
-static void test_no_single_thing_can_go(void **state)
+TEST(test_no_single_thing_can_go)
 {
-  (void)state;
   static struct outcome o;
   static bool kept[THINGS_MAX];
   minimize(31, MINIMIZE_ANY, needs_odd, 1, 1, &o);
@@ -124,9 +122,8 @@ static void test_no_single_thing_can_go(void **state)
   }
 }
 
-static void test_the_end_is_cut_by_halving(void **state)
+TEST(test_the_end_is_cut_by_halving)
 {
-  (void)state;
   static struct outcome o;
   minimize(1024, MINIMIZE_END, needs_three, 1, 1, &o);
   assert_int_equal(o.len, 1024); /* the last one is needed */
@@ -137,9 +134,8 @@ static void test_the_end_is_cut_by_halving(void **state)
   assert_true(o.questions <= 11);
 }
 
-static void test_the_order_of_answers_changes_nothing(void **state)
+TEST(test_the_order_of_answers_changes_nothing)
 {
-  (void)state;
   static struct outcome alone, together;
   static const predicate predicates[] = {needs_three, needs_nothing, needs_all, needs_odd};
   for (size_t p = 0; p < sizeof predicates / sizeof *predicates; p++) {
@@ -151,15 +147,4 @@ static void test_the_order_of_answers_changes_nothing(void **state)
       }
     }
   }
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_what_is_needed_stays),
-      cmocka_unit_test(test_no_single_thing_can_go),
-      cmocka_unit_test(test_the_end_is_cut_by_halving),
-      cmocka_unit_test(test_the_order_of_answers_changes_nothing),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmocka_all.h"
+#include "test.h"
 
 static const char text[] = "{\"scenario\": 1, \"kind\": \"odd\", \"run\": {\"workload\": \"echo\", \"seed\": 1, \"nodes\": 2, \"clients\": "
                            "4, \"time_limit_ms\": 100},"
@@ -36,9 +36,8 @@ static void assert_left(const struct scenario_subset *c, const bool *keeps, cons
   buf_free(&why);
 }
 
-static void test_things(void **state)
+TEST(test_things)
 {
-  (void)state;
   struct lab_scenario whole = {0};
   struct buf why = {0};
   struct scenario_subset c;
@@ -61,10 +60,4 @@ static void test_things(void **state)
   assert_left(&c, (bool[]){false, true}, "abce");
   subset_close(&c);
   lab_scenario_free(&whole);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {cmocka_unit_test(test_things)};
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmocka_all.h"
 #include "lab/campaign/swarm.h"
+#include "test.h"
 
 #define OPERATIONS 300
 
@@ -133,9 +133,8 @@ static enum lab_shrink_end shrink(struct cause cause, unsigned jobs, uint64_t bu
   return lab_shrink(&(struct lab_shrink_config){.seed = 5, .jobs = jobs, .run = run, .run_arg = &cause, .budget_ns = budget_ns}, out);
 }
 
-static void test_what_the_failure_needs_is_left(void **state)
+TEST(test_what_the_failure_needs_is_left)
 {
-  (void)state;
   struct buf first = {0};
   for (unsigned jobs = 1; jobs <= 3; jobs++) {
     struct lab_shrunk out;
@@ -160,9 +159,8 @@ static void test_what_the_failure_needs_is_left(void **state)
   buf_free(&first);
 }
 
-static void test_another_failure_is_not_taken(void **state)
+TEST(test_another_failure_is_not_taken)
 {
-  (void)state;
   struct lab_shrunk out;
   assert_int_equal(shrink((struct cause){.kind = "odd", .other = "even"}, 2, 60 * SIM_S, &out), LAB_SHRINK_DONE);
   assert_int_equal(out.state.now.operations, 50);
@@ -171,9 +169,8 @@ static void test_another_failure_is_not_taken(void **state)
   lab_shrunk_free(&out);
 }
 
-static void test_the_budget_ends_it_with_what_there_is(void **state)
+TEST(test_the_budget_ends_it_with_what_there_is)
 {
-  (void)state;
   struct lab_shrunk out;
   assert_int_equal(shrink((struct cause){.kind = "odd", .delay_us = 50000}, 1, 2 * SIM_S, &out), LAB_SHRINK_STOPPED);
   assert_in_range(out.state.now.operations, 4, OPERATIONS + 4);
@@ -181,21 +178,9 @@ static void test_the_budget_ends_it_with_what_there_is(void **state)
   lab_shrunk_free(&out);
 }
 
-static void test_a_run_that_does_not_fail(void **state)
+TEST(test_a_run_that_does_not_fail)
 {
-  (void)state;
   struct lab_shrunk out;
   assert_int_equal(shrink((struct cause){.kind = "odd", .passes = true}, 1, 60 * SIM_S, &out), LAB_SHRINK_IMPOSSIBLE);
   lab_shrunk_free(&out);
-}
-
-int main(void)
-{
-  const struct CMUnitTest tests[] = {
-      cmocka_unit_test(test_what_the_failure_needs_is_left),
-      cmocka_unit_test(test_another_failure_is_not_taken),
-      cmocka_unit_test(test_the_budget_ends_it_with_what_there_is),
-      cmocka_unit_test(test_a_run_that_does_not_fail),
-  };
-  return cmocka_run_group_tests(tests, NULL, NULL);
 }
