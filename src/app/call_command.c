@@ -16,9 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "app/option_values.h"
 #include "app/options.h"
-#include "app/tls_options.h"
 #include "base/escape.h"
 #include "base/memory.h"
 #include "base/utf8.h"
@@ -42,39 +40,39 @@ enum {
   EXIT_BROKEN = 2,  /* the command line is wrong */
 };
 
-enum {
-  OPT_TIMEOUT = OPTIONS_OWN,
+struct call_options {
+  uint64_t timeout_ns;
+  struct tls_files tls;
 };
 
-static const struct option long_options[] = {
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    {"timeout", required_argument, NULL, OPT_TIMEOUT},
-    TLS_OPTIONS,
-    {NULL, 0, NULL, 0},
-};
+#define AT(field) offsetof(struct call_options, field)
 
 static const char help_command[] = "vortex-lua call --help";
-static const char help[] = "Usage: vortex-lua call [options] HOST:PORT[,HOST:PORT...] [BODY]\n"
-                           "\n"
-                           "Sends a request to a cluster that `vortex-lua serve` runs, and prints the reply. BODY is a\n"
-                           "JSON object with a type. Without it, requests are read from standard input, one a line,\n"
-                           "and are under way together; replies come in their order.\n"
-                           "\n"
-                           "A request that a member cannot serve now is sent to the next one.\n"
-                           "\n"
-                           "Options:\n"
-                           "  --timeout SECONDS  for each reply, over all members (default: 5)\n"
-                           "  --tls-cert FILE    this client's certificate, for a cluster with TLS …\n"
-                           "  --tls-key FILE     … the key to it …\n"
-                           "  --tls-ca FILE      … and who has to have signed the members' certificates\n"
-                           "  -h, --help         this text\n"
-                           "  -V, --version      the version\n"
-                           "\n"
-                           "Exit status: 0, 1 if a reply was an error, 2 if the command line was wrong.\n"
-                           "\n"
-                           "Example:\n"
-                           "  vortex-lua call 127.0.0.1:8001,127.0.0.1:8002 '{\"type\":\"read\",\"key\":1}'\n";
+static const struct option_row rows[] = {
+    {.help = "Usage: vortex-lua call [options] HOST:PORT[,HOST:PORT...] [BODY]\n"
+             "\n"
+             "Sends a request to a cluster that `vortex-lua serve` runs, and prints the reply. BODY is a\n"
+             "JSON object with a type. Without it, requests are read from standard input, one a line,\n"
+             "and are under way together; replies come in their order.\n"
+             "\n"
+             "A request that a member cannot serve now is sent to the next one.\n"
+             "\n"
+             "Options:"},
+    {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns), .help = "for each reply, over all members (default: 5)"},
+    {"--tls-cert", "FILE", option_text, AT(tls.cert), .help = "this client's certificate, for a cluster with TLS …"},
+    {"--tls-key", "FILE", option_text, AT(tls.key), .help = "… the key to it …"},
+    {"--tls-ca", "FILE", option_text, AT(tls.ca), .help = "… and who has to have signed the members' certificates"},
+    OPTION_HELP("this text"),
+    OPTION_VERSION("the version"),
+    {.help = "\n"
+             "Exit status: 0, 1 if a reply was an error, 2 if the command line was wrong.\n"
+             "\n"
+             "Example:\n"
+             "  vortex-lua call 127.0.0.1:8001,127.0.0.1:8002 '{\"type\":\"read\",\"key\":1}'"},
+    {0},
+};
+
+static const struct command_line command_line = {help_command, rows, .help_column = 21};
 
 enum request_state {
   REQUEST_WAITING, /* to be sent, not before `at_ns` */
@@ -543,23 +541,19 @@ bool app_request_long(const char *members, const struct tls_files *tls, const ch
 
 int app_call(int argc, char **argv)
 {
-  struct call *c = new_call();
-  struct tls_files tls = {0};
-  int option;
-  int status = EXIT_BROKEN;
-  while ((option = options_next(argc, argv, long_options, help, help_command)) != -1) {
-    if (tls_options_parse(&tls, option)) {
-      continue;
-    }
-    if (option != OPT_TIMEOUT || !app_parse_positive_seconds("--timeout", optarg, &c->timeout_ns)) {
-      free_call(c);
-      return option == OPTIONS_PRINTED ? EXIT_OK : EXIT_BROKEN;
-    }
+  struct call_options o = {.timeout_ns = TIMEOUT_NS};
+  int rest;
+  enum options_result parsed = command_line_parse(&command_line, &o, argc, argv, &rest);
+  if (parsed != OPTIONS_RUN) {
+    return parsed == OPTIONS_DONE ? EXIT_OK : EXIT_BROKEN;
   }
-  if (optind >= argc || argc - optind > 2) {
+  struct call *c = new_call();
+  int status = EXIT_BROKEN;
+  c->timeout_ns = o.timeout_ns;
+  if (rest >= argc || argc - rest > 2) {
     fprintf(stderr, "vortex-lua: HOST:PORT and at most one request expected (%s shows how)\n", help_command);
-  } else if (tls_options_complete(&tls) && take_tls(c, &tls) && take_members(c, argv[optind])) {
-    const char *body = argv[optind + 1];
+  } else if (options_tls_complete(&o.tls) && take_tls(c, &o.tls) && take_members(c, argv[rest])) {
+    const char *body = argv[rest + 1];
     c->input_ended = body != NULL;
     if (body == NULL || add_request(c, slice_of(body, strlen(body)))) {
       run(c);

@@ -7,7 +7,6 @@
 #include "app/backup.h"
 #include "app/call_command.h"
 #include "app/options.h"
-#include "app/tls_options.h"
 #include "base/buf.h"
 #include "cluster/membership.h"
 #include "lab/run/print.h"
@@ -19,46 +18,49 @@ enum {
   EXIT_WRONG = 2,
 };
 
-static const struct option long_options[] = {
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    TLS_OPTIONS,
-    {NULL, 0, NULL, 0},
+static const char help_command[] = "vortex-lua cluster --help";
+static const struct option_row rows[] = {
+    {.help = "Usage: vortex-lua cluster [options] status HOST:PORT[,HOST:PORT...]\n"
+             "       vortex-lua cluster add HOST:PORT ID=HOST:PORT\n"
+             "       vortex-lua cluster remove HOST:PORT ID\n"
+             "       vortex-lua cluster transfer HOST:PORT [ID]\n"
+             "       vortex-lua cluster snapshot HOST:PORT\n"
+             "       vortex-lua cluster backup HOST:PORT FILE\n"
+             "       vortex-lua cluster accept HOST:PORT ID\n"
+             "\n"
+             "Looks at and changes a cluster that `vortex-lua serve` runs. The first HOST:PORT is where a\n"
+             "member listens for clients (--client), on this machine; of several, the first that can answer\n"
+             "is asked.\n"
+             "\n"
+             "  status    members, Raft groups, who leads them, how far everybody is\n"
+             "  add       another address for a member; or a new one, which then enters from its own machine:\n"
+             "            vortex-lua serve --join\n"
+             "  remove    removes a member from the Raft groups, then from the cluster; its process exits. If the\n"
+             "            script sets a group's voters, the member stays (leaving) until the script removes it there\n"
+             "  transfer  makes that member, or the one that is furthest, lead what the asked one leads;\n"
+             "            if that is nothing, says who leads\n"
+             "  snapshot  has the asked member take a snapshot of each of its Raft groups now, and waits until\n"
+             "            they are durable: the next start is quick, and the log short\n"
+             "  backup    writes the state of all Raft groups to FILE: vortex-lua serve --restore\n"
+             "            begins a new cluster with it\n"
+             "  accept    for a member that is refused after copies of its folder were started: the asked member\n"
+             "            forgets them, and takes the next process that comes with that folder. Each member that\n"
+             "            refuses it has to be asked, by itself; no majority is needed. DANGER: only the newest\n"
+             "            folder may come back. An old one has forgotten votes, and answered writes can be lost\n"
+             "\n"
+             "Options, before the command:\n"
+             "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE  as for vortex-lua call, if the cluster has TLS\n"
+             "\n"
+             "Exit status: 0, 1 if it was refused, 2 if the command line was wrong."},
+    {"--tls-cert", "FILE", option_text, .offset = offsetof(struct tls_files, cert)},
+    {"--tls-key", "FILE", option_text, .offset = offsetof(struct tls_files, key)},
+    {"--tls-ca", "FILE", option_text, .offset = offsetof(struct tls_files, ca)},
+    OPTION_HELP(NULL),
+    OPTION_VERSION(NULL),
+    {0},
 };
 
-static const char help_command[] = "vortex-lua cluster --help";
-static const char help[] = "Usage: vortex-lua cluster [options] status HOST:PORT[,HOST:PORT...]\n"
-                           "       vortex-lua cluster add HOST:PORT ID=HOST:PORT\n"
-                           "       vortex-lua cluster remove HOST:PORT ID\n"
-                           "       vortex-lua cluster transfer HOST:PORT [ID]\n"
-                           "       vortex-lua cluster snapshot HOST:PORT\n"
-                           "       vortex-lua cluster backup HOST:PORT FILE\n"
-                           "       vortex-lua cluster accept HOST:PORT ID\n"
-                           "\n"
-                           "Looks at and changes a cluster that `vortex-lua serve` runs. The first HOST:PORT is where a\n"
-                           "member listens for clients (--client), on this machine; of several, the first that can answer\n"
-                           "is asked.\n"
-                           "\n"
-                           "  status    members, Raft groups, who leads them, how far everybody is\n"
-                           "  add       another address for a member; or a new one, which then enters from its own machine:\n"
-                           "            vortex-lua serve --join\n"
-                           "  remove    removes a member from the Raft groups, then from the cluster; its process exits. If the\n"
-                           "            script sets a group's voters, the member stays (leaving) until the script removes it there\n"
-                           "  transfer  makes that member, or the one that is furthest, lead what the asked one leads;\n"
-                           "            if that is nothing, says who leads\n"
-                           "  snapshot  has the asked member take a snapshot of each of its Raft groups now, and waits until\n"
-                           "            they are durable: the next start is quick, and the log short\n"
-                           "  backup    writes the state of all Raft groups to FILE: vortex-lua serve --restore\n"
-                           "            begins a new cluster with it\n"
-                           "  accept    for a member that is refused after copies of its folder were started: the asked member\n"
-                           "            forgets them, and takes the next process that comes with that folder. Each member that\n"
-                           "            refuses it has to be asked, by itself; no majority is needed. DANGER: only the newest\n"
-                           "            folder may come back. An old one has forgotten votes, and answered writes can be lost\n"
-                           "\n"
-                           "Options, before the command:\n"
-                           "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE  as for vortex-lua call, if the cluster has TLS\n"
-                           "\n"
-                           "Exit status: 0, 1 if it was refused, 2 if the command line was wrong.\n";
+static const struct command_line command_line = {help_command, .rows = rows};
 
 /* A request, and the field of its reply to print. */
 struct member_request {
@@ -158,23 +160,22 @@ int app_cluster(int argc, char **argv)
   struct member_request o = {0};
   struct buf reply = {0};
   struct tls_files tls = {0};
-  int option;
   int status = EXIT_WRONG;
-  while ((option = options_next(argc, argv, long_options, help, help_command)) != -1) {
-    if (!tls_options_parse(&tls, option)) {
-      return option == OPTIONS_PRINTED ? EXIT_OK : EXIT_WRONG;
-    }
+  int rest;
+  enum options_result parsed = command_line_parse(&command_line, &tls, argc, argv, &rest);
+  if (parsed != OPTIONS_RUN) {
+    return parsed == OPTIONS_DONE ? EXIT_OK : EXIT_WRONG;
   }
-  if (!tls_options_complete(&tls)) {
+  if (!options_tls_complete(&tls)) {
     return EXIT_WRONG;
   }
-  if (argc - optind < 2 || argc - optind > 3) {
+  if (argc - rest < 2 || argc - rest > 3) {
     lab_print(stderr, "vortex-lua: cluster: a command and HOST:PORT expected (%s shows how)", help_command);
-  } else if (strcmp(argv[optind], "backup") == 0 && argc - optind == 3) {
-    status = backup_fetch(argv[optind + 1], &tls, argv[optind + 2]) ? EXIT_OK : EXIT_REFUSED;
-  } else if (make_member_request(&o, argv[optind], argc - optind == 3 ? argv[optind + 2] : NULL)) {
+  } else if (strcmp(argv[rest], "backup") == 0 && argc - rest == 3) {
+    status = backup_fetch(argv[rest + 1], &tls, argv[rest + 2]) ? EXIT_OK : EXIT_REFUSED;
+  } else if (make_member_request(&o, argv[rest], argc - rest == 3 ? argv[rest + 2] : NULL)) {
     buf_append_char(&o.request, '\0');
-    status = ask(&o, argv[optind + 1], &tls, &reply) ? EXIT_OK : EXIT_REFUSED;
+    status = ask(&o, argv[rest + 1], &tls, &reply) ? EXIT_OK : EXIT_REFUSED;
     if (status == EXIT_REFUSED) {
       lab_print(stderr, "vortex-lua: cluster: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
     } else if (o.printed != NULL) {

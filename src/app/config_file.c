@@ -24,40 +24,29 @@ static char *trim(char *text)
   return text;
 }
 
-static const struct option *find(const struct option *options, int first, const char *name)
-{
-  for (const struct option *o = options; o->name != NULL; o++) {
-    if (o->val >= first && strcmp(o->name, name) == 0) {
-      return o;
-    }
-  }
-  return NULL;
-}
-
-/* NULL, or what is wrong with a line. take() itself reports what is wrong with a value. */
-static const char *take_line(char *line, const struct option *options, int first, bool (*take)(void *arg, int option), void *arg)
+/* NULL, or what is wrong with a line. The parse function reports what is wrong with a value. */
+static const char *take_line(char *line, const struct command_line *c, void *target)
 {
   char *value = strchr(line, '=');
   if (value != NULL) {
     *value++ = '\0';
     value = trim(value);
   }
-  const struct option *o = find(options, first, trim(line));
-  if (o == NULL) {
+  const char *name = trim(line);
+  const struct option_row *row = command_line_find(c, slice_of(name, strlen(name)));
+  if (row == NULL || row->parse == NULL) {
     return "no option of this name can be in a file";
   }
-  if (o->has_arg == no_argument && value != NULL) {
+  if (row->value == NULL && value != NULL) {
     return "this option has no value";
   }
-  if (o->has_arg != no_argument && (value == NULL || *value == '\0')) {
+  if (row->value != NULL && (value == NULL || *value == '\0')) {
     return "name = value expected";
   }
-  optarg = value;
-  return take(arg, o->val) ? NULL : "invalid value";
+  return option_store(row, value, target) ? NULL : "invalid value";
 }
 
-bool config_file_read(const char *path, const struct option *options, int first, bool (*take)(void *arg, int option), void *arg,
-                      struct buf *text)
+bool config_file_read(const char *path, const struct command_line *c, void *target, struct buf *text)
 {
   if (!app_read_file(path, SIZE_MAX_BYTES, text) || text->len > SIZE_MAX_BYTES) {
     lab_print(stderr, "vortex-lua: --config: %s: %s", path, text->len > SIZE_MAX_BYTES ? "too long" : strerror(errno));
@@ -71,7 +60,7 @@ bool config_file_read(const char *path, const struct option *options, int first,
       *next++ = '\0';
     }
     char *rest = trim(line);
-    const char *wrong = *rest == '\0' || *rest == '#' ? NULL : take_line(rest, options, first, take, arg);
+    const char *wrong = *rest == '\0' || *rest == '#' ? NULL : take_line(rest, c, target);
     if (wrong != NULL) {
       lab_print(stderr, "vortex-lua: %s:%u: %s: \"%s\"", path, number, wrong, trim(rest));
       return false;

@@ -9,14 +9,11 @@
 #ifndef VORTEX_APP_CONFIG_FILE_H
 #define VORTEX_APP_CONFIG_FILE_H
 
-#include <getopt.h>
-#include <stdbool.h>
-
+#include "app/command_line.h"
 #include "base/buf.h"
 
-/* Reads the file into *text, and calls take() for each option as for one of the command line: the value is in `optarg`, and points into
- * *text. Options whose `val` is below `first`, such as --help, are not allowed. False: a message with file and line is on stderr. */
-bool config_file_read(const char *path, const struct option *options, int first, bool (*take)(void *arg, int option), void *arg,
-                      struct buf *text);
+/* Reads the file into *text, and stores its options in `target`; values point into *text. False: a message with file and line is on
+ * stderr. */
+bool config_file_read(const char *path, const struct command_line *c, void *target, struct buf *text);
 
 #endif

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "app/options.h"
+#include "app/command_line.h"
 #include "base/error.h"
 #include "base/escape.h"
 #include "base/utf8.h"
@@ -27,33 +27,11 @@ enum {
   EXIT_DAMAGED = 1,
   EXIT_WRONG = 2,
 
-  OPT_RECORDS = OPTIONS_OWN,
-  OPT_GROUP,
-
   SHOWN_BYTES = 100, /* bytes shown of an entry */
   LOOKS_MAX = 20,
 };
 
-static const struct option long_options[] = {
-    {"records", no_argument, NULL, OPT_RECORDS},
-    {"group", required_argument, NULL, OPT_GROUP},
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    {NULL, 0, NULL, 0},
-};
-
 static const char help_command[] = "vortex-lua log --help";
-static const char help[] = "Usage: vortex-lua log [--records | --group NAME] DIR\n"
-                           "\n"
-                           "Verifies the durable log in a folder, and says what it holds. Changes nothing; the member may be\n"
-                           "running. DIR is what `vortex-lua serve` was given as --data, or DIR/NODE of `vortex-lua --data DIR`.\n"
-                           "\n"
-                           "  --records     print every record: segment, offset, flush, group, what it is, its first bytes\n"
-                           "  --group NAME  print those of one Raft group\n"
-                           "  -h, --help    this text\n"
-                           "\n"
-                           "Exit status: 0, 1 if the log is damaged, 2 if the command line is wrong, there is no log, or the member\n"
-                           "changes it faster than it can be read.\n";
 
 struct log_scan {
   const char *folder;
@@ -69,6 +47,26 @@ struct log_scan {
   unsigned segment; /* of the last record */
   uint32_t flush;
 };
+
+#define AT(field) offsetof(struct log_scan, field)
+
+static const struct option_row rows[] = {
+    {.help = "Usage: vortex-lua log [--records | --group NAME] DIR\n"
+             "\n"
+             "Verifies the durable log in a folder, and says what it holds. Changes nothing; the member may be\n"
+             "running. DIR is what `vortex-lua serve` was given as --data, or DIR/NODE of `vortex-lua --data DIR`.\n"
+             ""},
+    {"--records", NULL, option_flag, AT(records), .help = "print every record: segment, offset, flush, group, what it is, its first bytes"},
+    {"--group", "NAME", option_text, AT(group), .help = "print those of one Raft group"},
+    OPTION_HELP("this text"),
+    {.help = "\n"
+             "Exit status: 0, 1 if the log is damaged, 2 if the command line is wrong, there is no log, or the member\n"
+             "changes it faster than it can be read."},
+    OPTION_VERSION(NULL),
+    {0},
+};
+
+static const struct command_line command_line = {help_command, rows, .help_column = 16};
 
 /* ---- records ---- */
 
@@ -276,19 +274,17 @@ static int look(struct log_scan *l, int dir)
 int app_log(int argc, char **argv)
 {
   struct log_scan l = {0};
-  int option;
-  while ((option = options_next(argc, argv, long_options, help, help_command)) != -1) {
-    if (option == OPTIONS_PRINTED || option == OPTIONS_WRONG) {
-      return option == OPTIONS_PRINTED ? EXIT_CLEAN : EXIT_WRONG;
-    }
-    l.records = true;
-    l.group = option == OPT_GROUP ? optarg : l.group;
+  int rest;
+  enum options_result parsed = command_line_parse(&command_line, &l, argc, argv, &rest);
+  if (parsed != OPTIONS_RUN) {
+    return parsed == OPTIONS_DONE ? EXIT_CLEAN : EXIT_WRONG;
   }
-  if (argc - optind != 1) {
+  l.records |= l.group != NULL;
+  if (argc - rest != 1) {
     lab_print(stderr, "vortex-lua: log: a folder expected (%s shows how)", help_command);
     return EXIT_WRONG;
   }
-  l.folder = argv[optind];
+  l.folder = argv[rest];
   int dir = open(l.folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (dir < 0) {
     lab_print(stderr, "vortex-lua: log: %s: %s", l.folder, strerror(errno));

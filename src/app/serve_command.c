@@ -10,101 +10,17 @@
 #include "app/backup.h"
 #include "app/call_command.h"
 #include "app/config_file.h"
-#include "app/option_values.h"
 #include "app/options.h"
 #include "app/run.h"
 #include "app/skip.h"
-#include "app/tls_options.h"
 #include "base/memory.h"
 #include "base/mix.h"
 #include "lab/run/print.h"
 #include "json/iter.h"
 
-enum {
-  OPT_ID = OPTIONS_OWN,
-  OPT_CLUSTER,
-  OPT_CLUSTER_ID,
-  OPT_JOIN,
-  OPT_ADDRESS,
-  OPT_LISTEN,
-  OPT_DATA,
-  OPT_CLIENT,
-  OPT_HTTP,
-  OPT_HTTP_NAME,
-  OPT_CLIENT_IDLE,
-  OPT_CONFIG,
-  OPT_SCRIPT,
-  OPT_RESTORE,
-  OPT_SKIP,
-  OPT_INSECURE,
-};
-
 #define CLIENT_IDLE_MS 600000
 
-static const struct option long_options[] = {
-    OPTIONS_COMMON,
-    {"id", required_argument, NULL, OPT_ID},
-    {"cluster", required_argument, NULL, OPT_CLUSTER},
-    {"cluster-id", required_argument, NULL, OPT_CLUSTER_ID},
-    {"join", required_argument, NULL, OPT_JOIN},
-    {"address", required_argument, NULL, OPT_ADDRESS},
-    {"listen", required_argument, NULL, OPT_LISTEN},
-    {"data", required_argument, NULL, OPT_DATA},
-    {"client", required_argument, NULL, OPT_CLIENT},
-    {"http", required_argument, NULL, OPT_HTTP},
-    {"http-name", required_argument, NULL, OPT_HTTP_NAME},
-    TLS_OPTIONS,
-    {"insecure", no_argument, NULL, OPT_INSECURE},
-    {"client-idle", required_argument, NULL, OPT_CLIENT_IDLE},
-    {"config", required_argument, NULL, OPT_CONFIG},
-    {"script", required_argument, NULL, OPT_SCRIPT},
-    {"restore", required_argument, NULL, OPT_RESTORE},
-    {"skip", required_argument, NULL, OPT_SKIP},
-    {NULL, 0, NULL, 0},
-};
-
 static const char help_command[] = "vortex-lua serve --help";
-static const char help[] =
-    "Usage: vortex-lua serve --id ID --cluster ID=HOST:PORT,... --data DIR [options] SCRIPT [ARGS...]\n"
-    "       vortex-lua serve --id ID --join HOST:PORT --address HOST:PORT --data DIR [options] SCRIPT [ARGS...]\n"
-    "\n"
-    "Runs a Lua script as one member of a cluster of real processes that talk over TCP.\n"
-    "\n"
-    "Options:\n"
-    "  --config FILE          take options from there: lines like `id = n1`; those of the command line count more\n"
-    "  --script FILE          the script, if none is behind the options\n"
-    "  --id ID                who this member is\n"
-    "  --data DIR             the folder for everything that must outlive the process\n"
-    "  --client HOST:PORT     listen for clients there: a line of JSON a message\n"
-    "  --client-idle SECONDS  close idle client connections after this time (default: 600)\n"
-    "  --http HOST:PORT       speak HTTP there: POST /rpc, GET /status, /health and /metrics\n"
-    "  --http-name NAME       another name by which clients may call that server\n"
-    "  --address HOST:PORT    where the others can reach this member, with --join or when it has moved: there it listens. They\n"
-    "                         hear it by `vortex-lua cluster add`\n"
-    "  --listen HOST:PORT     listen for members there instead (default: where they know this one to be)\n"
-    "  --tls-cert FILE        encrypt what members and clients say: this member's certificate, which names its id …\n"
-    "  --tls-key FILE         … the key to it …\n"
-    "  --tls-ca FILE          … and who has to have signed the others' certificates\n"
-    "  --insecure             accept connections from other machines without TLS: for a trusted network\n"
-    "  --skip GROUP:ENTRY     leave out an entry of a Raft group's log that no member can apply: give it to all of them\n"
-    "  --log-level LEVEL      debug, info, warn or error (default: info)\n"
-    "  --log-json             write the log as JSON lines\n"
-    "  --rpc-timeout SECONDS  default timeout of an RPC (default: 1)\n"
-    "  --max-line BYTES       refuse longer messages (default: 16777216)\n"
-    "  --lua-path DIR         take vortex's own Lua files from DIR instead of the binary\n"
-    "  -h, --help             this text\n"
-    "  -V, --version          the version\n"
-    "\n"
-    "For the first start; later the folder knows:\n"
-    "  --cluster LIST         a new cluster: all its members, and where each listens for the others\n"
-    "  --cluster-id TEXT      tells clusters apart (default: made of the members' names)\n"
-    "  --restore FILE         a new cluster begins with what `vortex-lua cluster backup` wrote: for all its members\n"
-    "  --join HOST:PORT,...   enter a running cluster: where some of its members listen for clients. From another machine,\n"
-    "                         `vortex-lua cluster add` on one of theirs comes first\n"
-    "\n"
-    "Example, three members on this machine (the first one):\n"
-    "  vortex-lua serve --id n1 --cluster n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 \\\n"
-    "    --data /tmp/n1 --client 127.0.0.1:8001 examples/lin_kv.lua\n";
 
 struct serve {
   struct options common;
@@ -117,6 +33,7 @@ struct serve {
   const char *restore; /* backup for the first start; NULL = none */
   struct skip_list skips;
   struct buf config_text; /* text of --config; option values point into it */
+  bool has_read_config;
   struct buf cluster;
 };
 
@@ -131,39 +48,40 @@ static bool check_id(const char *option, const char *text)
   return membership_valid_id(text) || complain(option, "an id has 1 to 64 letters, digits, _ . or -", text);
 }
 
-static bool parse_address(const char *option, const char *text, struct address *out)
+static bool read_address(const char *option, const char *text, struct address *out)
 {
   const char *why;
   return address_parse(text, out, &why) || complain(option, why, text);
 }
 
 /* Parses an address to which other members connect. */
-static bool parse_reachable(const char *option, const char *text, struct address *out)
+static bool read_reachable(const char *option, const char *text, struct address *out)
 {
-  return parse_address(option, text, out) && ((out->host[0] != '\0' && strcmp(out->port, "0") != 0) ||
-                                              complain(option, "the others need a host and a port to reach this member by", text));
+  return read_address(option, text, out) && ((out->host[0] != '\0' && strcmp(out->port, "0") != 0) ||
+                                             complain(option, "the others need a host and a port to reach this member by", text));
 }
 
 /* Adds a member from "n1=host:port". Changes the text. */
-static bool add_member(struct serve *s, char *text)
+static bool add_member(struct serve *s, const char *option, char *text)
 {
   char *equals = strchr(text, '=');
   struct address address;
   if (equals == NULL) {
-    return complain("--cluster", "ID=HOST:PORT expected", text);
+    return complain(option, "ID=HOST:PORT expected", text);
   }
   *equals = '\0';
-  if (!check_id("--cluster", text) || !parse_reachable("--cluster", equals + 1, &address)) {
+  if (!check_id(option, text) || !read_reachable(option, equals + 1, &address)) {
     return false;
   }
   if (membership_find(&s->config.membership, text) != NULL) {
-    return complain("--cluster", "a member is there twice", text);
+    return complain(option, "a member is there twice", text);
   }
-  return membership_set(&s->config.membership, text, &address) || complain("--cluster", "too many members", text);
+  return membership_set(&s->config.membership, text, &address) || complain(option, "too many members", text);
 }
 
-static bool parse_cluster(struct serve *s, const char *text)
+static bool parse_cluster(const struct option_row *row, const char *text, void *field)
 {
+  struct serve *s = field;
   char *copy = memory_must(strdup(text));
   char *rest = copy;
   bool good = true;
@@ -174,70 +92,106 @@ static bool parse_cluster(struct serve *s, const char *text)
     if (rest != NULL) {
       *rest++ = '\0';
     }
-    good = add_member(s, one);
+    good = add_member(s, row->name, one);
   }
   free(copy);
   return good;
 }
 
-static bool parse_idle(struct serve *s, const char *text)
+static bool parse_idle(const struct option_row *row, const char *text, void *field)
 {
   uint64_t ns = 0;
-  bool good = app_parse_positive_seconds("--client-idle", text, &ns);
-  s->config.idle_ms = (ns + 999999) / 1000000;
+  bool good = option_positive_seconds(row, text, &ns);
+  *(uint64_t *)field = (ns + 999999) / 1000000;
   return good;
 }
 
-static bool take(struct serve *s, int option)
+static bool parse_id(const struct option_row *row, const char *text, void *field)
 {
-  switch (option) {
-  case OPT_ID:
-    s->config.node = optarg;
-    return check_id("--id", optarg);
-  case OPT_CLUSTER:
-    return parse_cluster(s, optarg);
-  case OPT_CLUSTER_ID:
-    s->config.cluster = optarg;
-    return check_id("--cluster-id", optarg);
-  case OPT_JOIN:
-    s->join = optarg;
-    return true;
-  case OPT_ADDRESS:
-    return parse_reachable("--address", optarg, &s->address);
-  case OPT_LISTEN:
-    s->config.listen = &s->listen;
-    return parse_address("--listen", optarg, &s->listen);
-  case OPT_DATA:
-    s->config.folder = optarg;
-    return optarg[0] != '\0' || complain("--data", "a folder expected", optarg);
-  case OPT_HTTP:
-    s->config.http = &s->http;
-    return parse_address("--http", optarg, &s->http);
-  case OPT_HTTP_NAME:
-    s->config.http_name = optarg;
-    return true;
-  case OPT_CLIENT_IDLE:
-    return parse_idle(s, optarg);
-  case OPT_CLIENT:
-    s->config.clients = &s->client;
-    return parse_address("--client", optarg, &s->client);
-  case OPT_SCRIPT:
-    s->common.script = optarg;
-    return true;
-  case OPT_RESTORE:
-    s->restore = optarg;
-    return true;
-  case OPT_SKIP:
-    return skip_take(&s->skips, optarg);
-  case OPT_CONFIG: /* read_config() has read it */
-    return true;
-  case OPT_INSECURE:
-    s->config.insecure = true;
-    return true;
-  default:
-    return tls_options_parse(&s->config.tls, option) || options_parse_common(&s->common, option);
-  }
+  return option_text(row, text, field) && check_id(row->name, text);
 }
+
+static bool parse_address(const struct option_row *row, const char *text, void *field)
+{
+  return read_address(row->name, text, field);
+}
+
+static bool parse_reachable(const struct option_row *row, const char *text, void *field)
+{
+  return read_reachable(row->name, text, field);
+}
+
+static bool parse_folder(const struct option_row *row, const char *text, void *field)
+{
+  return option_text(row, text, field) && (text[0] != '\0' || complain(row->name, "a folder expected", text));
+}
+
+static bool parse_skip(const struct option_row *row, const char *text, void *field)
+{
+  (void)row;
+  return skip_take(field, text);
+}
+
+static bool parse_config(const struct option_row *row, const char *text, void *field)
+{
+  const struct serve *s = field;
+  return s->has_read_config || complain(row->name, "a file cannot name another one", text);
+}
+
+#define AT(field) offsetof(struct serve, field)
+
+static const struct option_row rows[] = {
+    {.help = "Usage: vortex-lua serve --id ID --cluster ID=HOST:PORT,... --data DIR [options] SCRIPT [ARGS...]\n"
+             "       vortex-lua serve --id ID --join HOST:PORT --address HOST:PORT --data DIR [options] SCRIPT [ARGS...]\n"
+             "\n"
+             "Runs a Lua script as one member of a cluster of real processes that talk over TCP.\n"
+             "\n"
+             "Options:"},
+    {"--config", "FILE", parse_config, .help = "take options from there: lines like `id = n1`; those of the command line count more"},
+    {"--script", "FILE", option_text, AT(common.script), .help = "the script, if none is behind the options"},
+    {"--id", "ID", parse_id, AT(config.node), .help = "who this member is"},
+    {"--data", "DIR", parse_folder, AT(config.folder), .help = "the folder for everything that must outlive the process"},
+    {"--client", "HOST:PORT", parse_address, AT(client), .help = "listen for clients there: a line of JSON a message"},
+    {"--client-idle", "SECONDS", parse_idle, AT(config.idle_ms), .help = "close idle client connections after this time (default: 600)"},
+    {"--http", "HOST:PORT", parse_address, AT(http), .help = "speak HTTP there: POST /rpc, GET /status, /health and /metrics"},
+    {"--http-name", "NAME", option_text, AT(config.http_name), .help = "another name by which clients may call that server"},
+    {"--address", "HOST:PORT", parse_reachable, AT(address),
+     .help = "where the others can reach this member, with --join or when it has moved: there it listens. They\n"
+             "hear it by `vortex-lua cluster add`"},
+    {"--listen", "HOST:PORT", parse_address, AT(listen),
+     .help = "listen for members there instead (default: where they know this one to be)"},
+    {"--tls-cert", "FILE", option_text, AT(config.tls.cert),
+     .help = "encrypt what members and clients say: this member's certificate, which names its id …"},
+    {"--tls-key", "FILE", option_text, AT(config.tls.key), .help = "… the key to it …"},
+    {"--tls-ca", "FILE", option_text, AT(config.tls.ca), .help = "… and who has to have signed the others' certificates"},
+    {"--insecure", NULL, option_flag, AT(config.insecure),
+     .help = "accept connections from other machines without TLS: for a trusted network"},
+    {"--skip", "GROUP:ENTRY", parse_skip, AT(skips),
+     .help = "leave out an entry of a Raft group's log that no member can apply: give it to all of them"},
+    {"--log-level", "LEVEL", options_log_level, AT(common.log_level), .help = "debug, info, warn or error (default: info)"},
+    {"--log-json", NULL, option_flag, AT(common.log_json), .help = "write the log as JSON lines"},
+    {"--rpc-timeout", "SECONDS", option_positive_seconds, AT(common.rpc_timeout_ns), .help = "default timeout of an RPC (default: 1)"},
+    {"--max-line", "BYTES", option_count, AT(common.line_max_bytes), .max = OPTIONS_LINE_MAX,
+     .help = "refuse longer messages (default: 16777216)"},
+    {"--lua-path", "DIR", option_text, AT(common.library), .help = "take vortex's own Lua files from DIR instead of the binary"},
+    OPTION_HELP("this text"),
+    OPTION_VERSION("the version"),
+    {.help = "\nFor the first start; later the folder knows:"},
+    {"--cluster", "LIST", parse_cluster, .help = "a new cluster: all its members, and where each listens for the others"},
+    {"--cluster-id", "TEXT", parse_id, AT(config.cluster), .help = "tells clusters apart (default: made of the members' names)"},
+    {"--restore", "FILE", option_text, AT(restore),
+     .help = "a new cluster begins with what `vortex-lua cluster backup` wrote: for all its members"},
+    {"--join", "HOST:PORT,...", option_text, AT(join),
+     .help = "enter a running cluster: where some of its members listen for clients. From another machine,\n"
+             "`vortex-lua cluster add` on one of theirs comes first"},
+    {.help = "\n"
+             "Example, three members on this machine (the first one):\n"
+             "  vortex-lua serve --id n1 --cluster n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 \\\n"
+             "    --data /tmp/n1 --client 127.0.0.1:8001 examples/lin_kv.lua"},
+    {0},
+};
+
+static const struct command_line command_line = {help_command, rows, .help_column = 25};
 
 /* Whether this is the first start: the folder has no member list. */
 static bool is_new(const struct serve *s)
@@ -323,45 +277,44 @@ static void parse_own_address(struct serve *s)
   }
 }
 
-static bool parse_from_file(void *serve, int option)
+static bool take_config_path(const struct option_row *row, const char *text, void *path, char **words, int count)
 {
-  return option != OPT_CONFIG ? take(serve, option) : complain("--config", "a file cannot name another one", optarg);
+  (void)words;
+  (void)count;
+  return row->parse != parse_config || option_text(row, text, path);
 }
 
-/* Reads the file of --config before the rest of the command line is parsed, so that the command line overrides it. */
-static enum options_result read_config(struct serve *s, int argc, char **argv)
+/* Reads the file of --config before the rest of the command line, so that the command line overrides it. */
+static enum options_result read_options(struct serve *s, int argc, char **argv, int *rest)
 {
   const char *path = NULL;
-  int option;
-  while ((option = options_next(argc, argv, long_options, help, help_command)) != -1) {
-    if (option == OPTIONS_PRINTED || option == OPTIONS_WRONG) {
-      return option == OPTIONS_PRINTED ? OPTIONS_DONE : OPTIONS_BAD;
-    }
-    path = option == OPT_CONFIG ? optarg : path;
+  struct command_line first_pass = command_line;
+  first_pass.take = take_config_path;
+  enum options_result result = command_line_parse(&first_pass, (void *)&path, argc, argv, rest);
+  if (result != OPTIONS_RUN) {
+    return result;
   }
-  optind = 1;
-  return path == NULL || config_file_read(path, long_options, OPTIONS_LOG_LEVEL, parse_from_file, s, &s->config_text) ? OPTIONS_RUN
-                                                                                                                      : OPTIONS_BAD;
+  if (path != NULL && !config_file_read(path, &command_line, s, &s->config_text)) {
+    return OPTIONS_BAD;
+  }
+  s->has_read_config = true;
+  result = command_line_parse(&command_line, s, argc, argv, rest);
+  s->config.listen = s->listen.port[0] != '\0' ? &s->listen : NULL;
+  s->config.clients = s->client.port[0] != '\0' ? &s->client : NULL;
+  s->config.http = s->http.port[0] != '\0' ? &s->http : NULL;
+  return result;
 }
 
 static enum options_result parse(struct serve *s, int argc, char **argv)
 {
-  int option;
+  int rest;
   options_init(&s->common);
-  enum options_result read = read_config(s, argc, argv);
+  enum options_result read = read_options(s, argc, argv, &rest);
   if (read != OPTIONS_RUN) {
     return read;
   }
-  while ((option = options_next(argc, argv, long_options, help, help_command)) != -1) {
-    if (option == OPTIONS_PRINTED) {
-      return OPTIONS_DONE;
-    }
-    if (option == OPTIONS_WRONG || !take(s, option)) {
-      return OPTIONS_BAD;
-    }
-  }
-  bool has_script = (optind >= argc && s->common.script != NULL) || options_parse_script(&s->common, argc, argv, help_command);
-  if (!has_script || !is_complete(s) || !tls_options_complete(&s->config.tls)) {
+  bool has_script = (rest >= argc && s->common.script != NULL) || options_parse_script(&s->common, argc - rest, argv + rest, help_command);
+  if (!has_script || !is_complete(s) || !options_tls_complete(&s->config.tls)) {
     return OPTIONS_BAD;
   }
   s->common.late_reply_ns = 0; /* no limit: the connection shows whether the client is still there */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "app/option_values.h"
+#include "app/option.h"
 #include "base/memory.h"
 #include "replica/group.h"
 

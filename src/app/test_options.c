@@ -2,7 +2,7 @@
  * The words that describe a run are collected: they are the command that reproduces it. */
 #include "app/test_options.h"
 
-#include <getopt.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,121 +12,179 @@
 #include <sys/random.h>
 #endif
 
-#include "app/option_values.h"
-#include "app/suggest.h"
-#include "app/test_help.h"
-#include "app/test_replay.h"
-#include "app/test_values.h"
+#include "app/read_file.h"
 #include "base/buf.h"
 #include "lab/run/print.h"
 
-#define JOBS_MAX  1024
-#define RATE_MAX  1e6
-#define COUNT_MAX 1000000
+#define JOBS_MAX     1024
+#define RATE_MAX     1000000
+#define CLIENTS_MAX  100000
+#define SCENARIO_MAX (256u << 20) /* bytes */
+#define COUNT_MAX    1000000
 
+/* Flags of rows, above LAB_GIVEN_*. */
 enum {
-  OPT_AVAILABILITY = 256,
-  OPT_BIN,
-  OPT_BUDGET,
-  OPT_CONCURRENCY,
-  OPT_CONSISTENCY,
-  OPT_DIAGRAM,
-  OPT_JOBS,
-  OPT_KEEP,
-  OPT_KEY_COUNT,
-  OPT_LATE_REPLY,
-  OPT_LATENCY,
-  OPT_LATENCY_DIST,
-  OPT_LIBRARY,
-  OPT_LOG_NET_RECV,
-  OPT_LOG_NET_SEND,
-  OPT_LOG_STDERR,
-  OPT_LWW_MERGE,
-  OPT_MAX_TXN_LENGTH,
-  OPT_MAX_WRITES,
-  OPT_NEMESIS,
-  OPT_NEMESIS_INTERVAL,
-  OPT_NODE,
-  OPT_NODE_COUNT,
-  OPT_NODES,
-  OPT_NO_SHRINK,
-  OPT_RATE,
-  OPT_REPLAY,
-  OPT_REPORT,
-  OPT_RPC_TIMEOUT,
-  OPT_SEED,
-  OPT_SEEDS,
-  OPT_SEQ_WINDOW,
-  OPT_SHRINK,
-  OPT_STRICT,
-  OPT_TEST_COUNT,
-  OPT_TIME_LIMIT,
-  OPT_TOPOLOGY,
-  OPT_UNTIL,
+  WITH_REPLAY = 1 << 24, /* says nothing about the run itself, which only the file of --replay may do */
+  THIS_ONCE = 1 << 25,   /* left out of the command that reproduces a run: it chooses seeds, or names an output file */
+  GIVEN_SEED = 1 << 26,
+  GIVEN_SEEDS = 1 << 27,
+  GIVEN_SHRINK = 1 << 28,
 };
 
-static const struct option long_options[] = {
-    {"availability", required_argument, NULL, OPT_AVAILABILITY},
-    {"bin", required_argument, NULL, OPT_BIN},
-    {"budget", required_argument, NULL, OPT_BUDGET},
-    {"concurrency", required_argument, NULL, OPT_CONCURRENCY},
-    {"consistency-models", required_argument, NULL, OPT_CONSISTENCY},
-    {"diagram", required_argument, NULL, OPT_DIAGRAM},
-    {"help", no_argument, NULL, 'h'},
-    {"jobs", required_argument, NULL, OPT_JOBS},
-    {"keep", required_argument, NULL, OPT_KEEP},
-    {"key-count", required_argument, NULL, OPT_KEY_COUNT},
-    {"late-reply", required_argument, NULL, OPT_LATE_REPLY},
-    {"latency", required_argument, NULL, OPT_LATENCY},
-    {"latency-dist", required_argument, NULL, OPT_LATENCY_DIST},
-    {"log-net-recv", no_argument, NULL, OPT_LOG_NET_RECV},
-    {"log-net-send", no_argument, NULL, OPT_LOG_NET_SEND},
-    {"log-stderr", no_argument, NULL, OPT_LOG_STDERR},
-    {"lua-path", required_argument, NULL, OPT_LIBRARY},
-    {"lww-kv-merge", required_argument, NULL, OPT_LWW_MERGE},
-    {"max-txn-length", required_argument, NULL, OPT_MAX_TXN_LENGTH},
-    {"max-writes-per-key", required_argument, NULL, OPT_MAX_WRITES},
-    {"nemesis", required_argument, NULL, OPT_NEMESIS},
-    {"nemesis-interval", required_argument, NULL, OPT_NEMESIS_INTERVAL},
-    {"no-shrink", no_argument, NULL, OPT_NO_SHRINK},
-    {"node", required_argument, NULL, OPT_NODE},
-    {"node-count", required_argument, NULL, OPT_NODE_COUNT},
-    {"nodes", required_argument, NULL, OPT_NODES},
-    {"rate", required_argument, NULL, OPT_RATE},
-    {"replay", required_argument, NULL, OPT_REPLAY},
-    {"report", required_argument, NULL, OPT_REPORT},
-    {"rpc-timeout", required_argument, NULL, OPT_RPC_TIMEOUT},
-    {"seed", required_argument, NULL, OPT_SEED},
-    {"seeds", required_argument, NULL, OPT_SEEDS},
-    {"seq-kv-window", required_argument, NULL, OPT_SEQ_WINDOW},
-    {"shrink", no_argument, NULL, OPT_SHRINK},
-    {"strict", no_argument, NULL, OPT_STRICT},
-    {"test-count", required_argument, NULL, OPT_TEST_COUNT},
-    {"time-limit", required_argument, NULL, OPT_TIME_LIMIT},
-    {"topology", required_argument, NULL, OPT_TOPOLOGY},
-    {"until", required_argument, NULL, OPT_UNTIL},
-    {"workload", required_argument, NULL, 'w'},
-    {NULL, 0, NULL, 0},
-};
+/* ---- values with a syntax of their own ---- */
 
-/* State of the parser. */
-struct parse {
-  struct test_options *o;
-  const char *bin;
-  bool seed, seeds;      /* --seed, --seeds or --test-count is given */
-  bool shrink;           /* --shrink or --no-shrink is given */
-  const char *about_run; /* an option that describes the run, and so cannot be used with --replay; NULL = none */
-};
-
-/* ---- single values ---- */
-
-static bool parse_seeds(struct parse *p, const char *option, const char *text)
+static bool parse_concurrency(const struct option_row *row, const char *text, void *field)
 {
-  struct test_options *o = p->o;
+  struct lab_options *o = field;
+  static const char expected[] = "a number of clients, such as 10, or a multiple of the node count, such as 2n,";
+  const char *end = text + strspn(text, "0123456789");
+  unsigned long n = strtoul(text, NULL, 10);
+  if (end == text || n == 0 || n > CLIENTS_MAX || (strcmp(end, "") != 0 && strcmp(end, "n") != 0)) {
+    return app_report_bad_value(row->name, expected, text);
+  }
+  bool per_node = *end == 'n';
+  o->clients_per_node = per_node ? (unsigned)n : 0;
+  o->base.clients = per_node ? 0 : (unsigned)n;
+  return true;
+}
+
+/* Consecutive names: "n1,n2,n3". */
+static bool parse_nodes(const struct option_row *row, const char *text, void *field)
+{
+  struct lab_options *o = field;
+  static const char expected[] = "names that count up, such as n1,n2,n3 (all nodes have such names here),";
+  unsigned count = 0, first = 0;
+  for (const char *p = text;; p++) {
+    size_t len = p[0] == 'n' ? strspn(p + 1, "0123456789") : 0;
+    if (len == 0 || len > 6 || (len > 1 && p[1] == '0')) {
+      return app_report_bad_value(row->name, expected, text);
+    }
+    unsigned number = (unsigned)strtoul(p + 1, NULL, 10);
+    first = count == 0 ? number : first;
+    p += 1 + len;
+    if (number != first + count++ || count > SIM_NODES_MAX || (*p != ',' && *p != '\0')) {
+      return app_report_bad_value(row->name, expected, text);
+    }
+    if (*p == '\0') {
+      break;
+    }
+  }
+  o->base.nodes = count;
+  o->base.first_name = first;
+  return true;
+}
+
+/* "n2" or "n2:raft". Whether the node exists is known only when the number of nodes has been drawn. */
+static bool parse_view(const struct option_row *row, const char *text, void *field)
+{
+  struct lab_config *base = field;
+  size_t digits = text[0] == 'n' ? strspn(text + 1, "0123456789") : 0;
+  const char *rest = text + 1 + digits;
+  base->view = text;
+  base->color = isatty(STDERR_FILENO) && getenv("NO_COLOR") == NULL;
+  return (digits > 0 && (strcmp(rest, "") == 0 || strcmp(rest, ":raft") == 0)) ||
+         app_report_bad_value(row->name, "a node, such as n2, or n2:raft to see its messages of Raft, too,", text);
+}
+
+static bool parse_node_count(const struct option_row *row, const char *text, void *field)
+{
+  struct lab_options *o = field;
+  o->base.first_name = 0;
+  return option_count(row, text, &o->base.nodes);
+}
+
+static bool parse_availability(const struct option_row *row, const char *text, void *field)
+{
+  struct lab_options *o = field;
+  bool is_number = text[0] != '\0' && text[strspn(text, "0123456789.")] == '\0' && strcmp(text, ".") != 0;
+  double fraction = is_number ? strtod(text, NULL) : -1;
+  bool is_fraction = fraction >= 0 && fraction <= 1;
+  if (!is_fraction && strcmp(text, "none") != 0 && strcmp(text, "total") != 0) {
+    return app_report_bad_value(row->name, "none, total or a fraction from 0 to 1", text);
+  }
+  o->base.availability = text;
+  return true;
+}
+
+static bool add_fault(struct lab_options *o, struct slice text)
+{
+  struct sim_fault_spec spec;
+  struct buf why = {0};
+  if (!sim_fault_parse(text, &spec, &why)) {
+    lab_print(stderr, "vortex-lua: --nemesis: %.*s", (int)why.len, why.data);
+    buf_free(&why);
+    return false;
+  }
+  buf_free(&why);
+  for (size_t i = 0; i < o->base.fault_count; i++) {
+    if (o->base.faults[i].fault == spec.fault && o->base.faults[i].target == spec.target) {
+      return true;
+    }
+  }
+  if (o->base.fault_count == LAB_FAULTS_MAX) {
+    lab_print(stderr, "vortex-lua: --nemesis: at most %d faults", LAB_FAULTS_MAX);
+    return false;
+  }
+  o->base.faults[o->base.fault_count++] = spec;
+  return true;
+}
+
+static bool parse_nemesis(const struct option_row *row, const char *text, void *field)
+{
+  struct lab_options *o = field;
+  (void)row;
+  for (;;) {
+    size_t len = strcspn(text, ",");
+    struct slice name = slice_of(text, len);
+    while (name.len > 0 && name.ptr[0] == ' ') {
+      name = slice_of(name.ptr + 1, name.len - 1);
+    }
+    if (!slice_equal(name, SLICE("none")) && !add_fault(o, name)) {
+      return false;
+    }
+    if (text[len] == '\0') {
+      return true;
+    }
+    text += len + 1;
+  }
+}
+
+static bool parse_topology(const struct option_row *row, const char *text, void *field)
+{
+  static const char *const names[] = {"grid", "line", "tree", "tree2", "tree3", "tree4", "total"};
+  unsigned index;
+  return option_text(row, text, field) && app_parse_name(row->name, text, names, sizeof names / sizeof *names, &index);
+}
+
+static bool parse_distribution(const struct option_row *row, const char *text, void *field)
+{
+  static const char *const names[] = {"constant", "uniform", "exponential", "heavy"};
+  unsigned index = 0;
+  bool good = app_parse_name(row->name, text, names, sizeof names / sizeof *names, &index);
+  *(enum sim_dist *)field = (enum sim_dist)index;
+  return good;
+}
+
+static bool parse_shrink(const struct option_row *row, const char *text, void *field)
+{
+  (void)text;
+  *(bool *)field = strcmp(row->name, "--shrink") == 0;
+  return true;
+}
+
+static bool parse_seed(const struct option_row *row, const char *text, void *field)
+{
+  return app_parse_count(row->name, text, 0, UINT64_MAX, field);
+}
+
+static bool parse_seeds(const struct option_row *row, const char *text, void *field)
+{
+  struct test_options *o = field;
+  const char *option = row->name;
   const char *dash = strchr(text, '-');
   char first[24] = "1";
   size_t len = dash != NULL ? (size_t)(dash - text) : 0;
-  p->seeds = true;
+  o->given |= GIVEN_SEEDS;
   if (dash != NULL && len > 0 && len < sizeof first && text[strspn(text, "0123456789-")] == '\0' && strchr(dash + 1, '-') == NULL) {
     memcpy(first, text, len);
     first[len] = '\0';
@@ -143,193 +201,148 @@ static bool parse_seeds(struct parse *p, const char *option, const char *text)
   return true;
 }
 
-static bool parse_test_count(struct parse *p, const char *text)
+static bool parse_test_count(const struct option_row *row, const char *text, void *field)
 {
-  return strcmp(text, "1") == 0 || parse_seeds(p, "--test-count", text); /* one run is the default */
+  return strcmp(text, "1") == 0 || parse_seeds(row, text, field); /* one run is the default */
 }
 
-/* ---- options ---- */
+/* ---- the options ---- */
 
-static bool parse_load(struct lab_options *o, int option)
-{
-  static const char *const topologies[] = {"grid", "line", "tree", "tree2", "tree3", "tree4", "total"};
-  struct lab_config *base = &o->base;
-  unsigned index;
-  switch (option) {
-  case 'w':
-    o->given |= LAB_GIVEN_WORKLOAD;
-    base->workload = optarg;
-    return true;
-  case OPT_RATE:
-    o->given |= LAB_GIVEN_RATE;
-    return app_parse_rate("--rate", optarg, RATE_MAX, &base->rate);
-  case OPT_TIME_LIMIT:
-    o->given |= LAB_GIVEN_TIME_LIMIT;
-    return app_parse_positive_seconds("--time-limit", optarg, &base->time_limit_ns);
-  case OPT_CONCURRENCY:
-    return test_values_concurrency(o, optarg);
-  case OPT_TOPOLOGY:
-    o->given |= LAB_GIVEN_TOPOLOGY;
-    base->topology = optarg;
-    return app_parse_name("--topology", optarg, topologies, sizeof topologies / sizeof *topologies, &index);
-  case OPT_AVAILABILITY:
-    return test_values_availability(o, optarg);
-  case OPT_CONSISTENCY:
-    o->given |= LAB_GIVEN_CONSISTENCY;
-    base->consistency_models = optarg;
-    return true;
-  case OPT_KEY_COUNT:
-    o->given |= LAB_GIVEN_KEY_COUNT;
-    return app_parse_unsigned("--key-count", optarg, 1, COUNT_MAX, &base->key_count);
-  case OPT_MAX_TXN_LENGTH:
-    o->given |= LAB_GIVEN_TXN_LENGTH;
-    return app_parse_unsigned("--max-txn-length", optarg, 1, COUNT_MAX, &base->max_txn_length);
-  case OPT_MAX_WRITES:
-    o->given |= LAB_GIVEN_WRITES_PER_KEY;
-    return app_parse_unsigned("--max-writes-per-key", optarg, 1, COUNT_MAX, &base->max_writes_per_key);
-  default:
-    base->strict = true;
-    return true;
-  }
-}
+#define AT(field)  offsetof(struct test_options, field)
+#define RUN(field) AT(lab.base.field)
 
-static bool parse_cluster(struct lab_options *o, int option)
-{
-  static const char *const dists[] = {"constant", "uniform", "exponential", "heavy"};
-  struct lab_config *base = &o->base;
-  unsigned index;
-  switch (option) {
-  case OPT_NODE_COUNT:
-    return test_values_node_count(o, optarg);
-  case OPT_NODES:
-    return test_values_nodes(o, optarg);
-  case OPT_LATENCY:
-    o->given |= LAB_GIVEN_LATENCY;
-    return app_parse_milliseconds("--latency", optarg, &base->latency.mean_ns);
-  case OPT_LATENCY_DIST:
-    o->given |= LAB_GIVEN_DISTRIBUTION;
-    if (!app_parse_name("--latency-dist", optarg, dists, sizeof dists / sizeof *dists, &index)) {
-      return false;
-    }
-    base->latency.dist = (enum sim_dist)index;
-    return true;
-  case OPT_SEQ_WINDOW:
-    return app_parse_unsigned("--seq-kv-window", optarg, 1, COUNT_MAX, &base->seq_window);
-  case OPT_LWW_MERGE:
-    return app_parse_positive_seconds("--lww-kv-merge", optarg, &base->lww_merge_ns);
-  case OPT_RPC_TIMEOUT:
-    return app_parse_positive_seconds("--rpc-timeout", optarg, &base->rpc_timeout_ns);
-  case OPT_LATE_REPLY:
-    return app_parse_seconds("--late-reply", optarg, &base->late_reply_ns);
-  case OPT_LIBRARY:
-    base->library = optarg;
-    return true;
-  case OPT_NEMESIS:
-    return test_values_nemesis(o, optarg);
-  default:
-    o->given |= LAB_GIVEN_INTERVAL;
-    return app_parse_positive_seconds("--nemesis-interval", optarg, &base->nemesis_interval_ns);
-  }
-}
-
-static bool parse_one(struct parse *p, int option)
-{
-  struct test_options *o = p->o;
-  switch (option) {
-  case OPT_BIN:
-    p->bin = optarg;
-    return true;
-  case OPT_BUDGET:
-    return app_parse_duration("--budget", optarg, &o->budget_ns);
-  case OPT_JOBS:
-    return app_parse_unsigned("--jobs", optarg, 1, JOBS_MAX, &o->jobs);
-  case OPT_KEEP:
-    o->keep = optarg;
-    return optarg[0] != '\0' || app_report_bad_value("--keep", "a folder", optarg);
-  case OPT_REPORT:
-    o->report = optarg;
-    return optarg[0] != '\0' || app_report_bad_value("--report", "a file", optarg);
-  case OPT_DIAGRAM:
-    o->diagram = optarg;
-    return optarg[0] != '\0' || app_report_bad_value("--diagram", "a file", optarg);
-  case OPT_REPLAY:
-    o->replay_file = optarg;
-    return true;
-  case OPT_SHRINK:
-  case OPT_NO_SHRINK:
-    p->shrink = true;
-    o->shrink = option == OPT_SHRINK;
-    return true;
-  case OPT_SEED:
-    p->seed = true;
-    return app_parse_count("--seed", optarg, 0, UINT64_MAX, &o->first);
-  case OPT_SEEDS:
-    return parse_seeds(p, "--seeds", optarg);
-  case OPT_TEST_COUNT:
-    return parse_test_count(p, optarg);
-  case OPT_NODE:
-    return test_values_view(&o->lab.base, optarg);
-  case OPT_UNTIL:
-    return app_parse_positive_seconds("--until", optarg, &o->lab.base.until_ns);
-  case OPT_LOG_STDERR:
-    o->lab.base.log_stderr = true;
-    return true;
-  case OPT_LOG_NET_SEND:
-    o->lab.base.log_net_send = true;
-    return true;
-  case OPT_LOG_NET_RECV:
-    o->lab.base.log_net_recv = true;
-    return true;
-  case 'w':
-  case OPT_RATE:
-  case OPT_TIME_LIMIT:
-  case OPT_CONCURRENCY:
-  case OPT_TOPOLOGY:
-  case OPT_AVAILABILITY:
-  case OPT_CONSISTENCY:
-  case OPT_KEY_COUNT:
-  case OPT_MAX_TXN_LENGTH:
-  case OPT_MAX_WRITES:
-  case OPT_STRICT:
-    return parse_load(&o->lab, option);
-  default:
-    return parse_cluster(&o->lab, option);
-  }
-}
+static const struct option_row rows[] = {
+    {.help = "Usage: vortex-lua test [options] SCRIPT [-- ARGS...]\n"
+             "\n"
+             "Runs SCRIPT as every node of a simulated cluster, on virtual time: clients load\n"
+             "it, faults disturb it, and what the clients saw is judged as Maelstrom would.\n"
+             "The same seed gives the same run, always. A command line of Maelstrom moves over\n"
+             "as it is: `maelstrom test ... --bin X` becomes `vortex-lua test ... --bin X`.\n"
+             "\n"
+             "Without -w and --node-count, those of the first such command line in SCRIPT's\n"
+             "leading comment are taken; with -w from there, --consistency-models, too.\n"
+             "\n"
+             "Workload:"},
+    {"--workload", "NAME", option_text, RUN(workload), .flags = LAB_GIVEN_WORKLOAD, .letters = "w",
+     .help = "echo, unique-ids, broadcast, g-set, g-counter,\n"
+             "pn-counter, kafka, lin-kv (the default),\n"
+             "txn-list-append or txn-rw-register; or a file\n"
+             "with one of your own, such as ./mine.lua\n"
+             "(docs/workloads.md)"},
+    {"--rate", "HZ", option_rate, RUN(rate), .max = RATE_MAX, .flags = LAB_GIVEN_RATE,
+     .help = "operations per second, all clients together\n"
+             "(default: 5)"},
+    {"--time-limit", "SECONDS", option_positive_seconds, RUN(time_limit_ns), .flags = LAB_GIVEN_TIME_LIMIT,
+     .help = "how long clients are at work (default: 60)"},
+    {"--concurrency", "N|Nn", parse_concurrency, AT(lab), .flags = LAB_GIVEN_CONCURRENCY,
+     .help = "clients; with an n, N times the number of nodes\n"
+             "(default: 1n; lin-kv: 2n)"},
+    {"--topology", "NAME", parse_topology, RUN(topology), .flags = LAB_GIVEN_TOPOLOGY,
+     .help = "whom broadcast's nodes are told to talk to: grid\n"
+             "(default), line, tree, tree2, tree3, tree4, total"},
+    {"--availability", "WHAT", parse_availability, AT(lab),
+     .help = "how many operations must succeed: none (default),\n"
+             "total, or a fraction from 0 to 1"},
+    {"--consistency-models", "MODEL,...", option_text, RUN(consistency_models), .flags = LAB_GIVEN_CONSISTENCY,
+     .help = "what transactions must satisfy, from\n"
+             "read-uncommitted to strict-serializable (default)"},
+    {"--key-count", "N", option_count, RUN(key_count), .max = COUNT_MAX, .flags = LAB_GIVEN_KEY_COUNT,
+     .help = "keys in use at a time (logs, transactions: 10)"},
+    {"--max-txn-length", "N", option_count, RUN(max_txn_length), .max = COUNT_MAX, .flags = LAB_GIVEN_TXN_LENGTH,
+     .help = "operations in a transaction (default: 4)"},
+    {"--max-writes-per-key", "N", option_count, RUN(max_writes_per_key), .max = COUNT_MAX, .flags = LAB_GIVEN_WRITES_PER_KEY,
+     .help = "then another key takes its place (default: 16)"},
+    {"--strict", NULL, option_flag, RUN(strict), .help = "what Maelstrom lets pass with a warning is an error"},
+    {.help = "\nCluster:"},
+    {"--bin", "FILE", option_text, AT(bin), .flags = WITH_REPLAY,
+     .help = "SCRIPT, in Maelstrom's way; what stands behind the\n"
+             "options are its arguments then. If FILE is\n"
+             "vortex-lua, SCRIPT is the first of them"},
+    {"--node-count", "N", parse_node_count, AT(lab), .max = SIM_NODES_MAX, .flags = LAB_GIVEN_NODES,
+     .help = "nodes n0, n1, ... (default: 5, named n1 to n5)"},
+    {"--nodes", "n1,n2,...", parse_nodes, AT(lab), .flags = LAB_GIVEN_NODES, .help = "nodes of these names, which count up"},
+    {"--latency", "MS", option_milliseconds, RUN(latency.mean_ns), .flags = LAB_GIVEN_LATENCY,
+     .help = "mean time of a message between nodes, or between a\n"
+             "node and a service (default: 0)"},
+    {"--latency-dist", "NAME", parse_distribution, RUN(latency.dist), .flags = LAB_GIVEN_DISTRIBUTION,
+     .help = "constant (default), uniform, exponential, heavy"},
+    {"--seq-kv-window", "N", option_count, RUN(seq_window), .max = COUNT_MAX, .help = "how many past states seq-kv may show (default: 32)"},
+    {"--lww-kv-merge", "SECONDS", option_positive_seconds, RUN(lww_merge_ns),
+     .help = "mean time between merges of lww-kv's replicas\n"
+             "(default: 1)"},
+    {"--rpc-timeout", "SECONDS", option_positive_seconds, RUN(rpc_timeout_ns), .help = "default timeout of an RPC (default: 1)"},
+    {"--late-reply", "SECONDS", option_seconds, RUN(late_reply_ns),
+     .help = "drop answers to requests older than this\n"
+             "(default: 4.5; 0: never)"},
+    {"--lua-path", "DIR", option_text, RUN(library), .flags = WITH_REPLAY, .help = "take vortex's own Lua files from DIR"},
+    {.help = "\nFaults:"},
+    {"--nemesis", "KIND[:TARGET],...", parse_nemesis, AT(lab),
+     .help = "what happens to the cluster, each on a schedule\n"
+             "of its own: partition, partition-oneway, kill,\n"
+             "pause, slow, loss, duplicate, clock, disk; or\n"
+             "none (default). Targets: one, minority,\n"
+             "majority, all, leader (of a Raft group); of\n"
+             "partitions also halves, ring, bridge (default:\n"
+             "drawn each time)"},
+    {"--nemesis-interval", "SECONDS", option_positive_seconds, RUN(nemesis_interval_ns), .flags = LAB_GIVEN_INTERVAL,
+     .help = "mean time from a fault to its end, and from\n"
+             "there to the next one (default: 10)"},
+    {.help = "\nSeeds:"},
+    {"--seed", "N", parse_seed, AT(first), .flags = THIS_ONCE | GIVEN_SEED, .help = "one run, of this seed (default: a fresh one)"},
+    {"--seeds", "N|A-B", parse_seeds, .flags = THIS_ONCE,
+     .help = "a campaign: a run of each seed from 1 to N, or\n"
+             "from A to B. The seed also draws what was not\n"
+             "given: rate, latency, concurrency, node count,\n"
+             "..., and which of the faults take part"},
+    {"--test-count", "N", parse_test_count, .flags = THIS_ONCE, .help = "the same as --seeds N"},
+    {"--budget", "TIME", option_duration, AT(budget_ns), .flags = THIS_ONCE,
+     .help = "a campaign of as many seeds as fit in 30s, 5m, 1h;\n"
+             "from --seed or --seeds on, or from 1 on"},
+    {"--jobs", "N", option_count, AT(jobs), .max = JOBS_MAX, .flags = WITH_REPLAY, .help = "processes at a time (default: all processors)"},
+    {.help = "\nFailures:"},
+    {"--shrink", NULL, parse_shrink, AT(shrink), .flags = WITH_REPLAY | GIVEN_SHRINK,
+     .help = "make a failing run small: the same failure with as\n"
+             "few operations, faults and late messages as\n"
+             "possible (default: if one seed is run). In a\n"
+             "campaign, the run to look at first"},
+    {"--no-shrink", NULL, parse_shrink, AT(shrink), .flags = WITH_REPLAY | GIVEN_SHRINK, .help = "leave it as it is"},
+    {"--replay", "FILE", option_text, AT(replay_file), .flags = WITH_REPLAY,
+     .help = "run what --shrink has left, a scenario, instead of\n"
+             "a seed. It says all about the run"},
+    {.help = "\nOutput:"},
+    {"--report", "FILE", option_path, AT(report), .flags = WITH_REPLAY | THIS_ONCE,
+     .help = "a web page about the run, in one file: what\n"
+             "happened, message by message. In a campaign, about\n"
+             "the run to look at first"},
+    {"--diagram", "FILE", option_path, AT(diagram), .flags = WITH_REPLAY | THIS_ONCE, .help = "its picture alone (SVG): what went wrong"},
+    {"--keep", "DIR", option_path, AT(keep), .flags = WITH_REPLAY,
+     .help = "write DIR/seed-N/: history, messages, logs of the\n"
+             "nodes, report. In a campaign, of the first 20 seeds\n"
+             "that fail. A scenario goes there, too"},
+    {"--until", "SECONDS", option_positive_seconds, RUN(until_ns), .flags = WITH_REPLAY,
+     .help = "stop the run at this time, and judge it so far"},
+    {"--node", "NAME", parse_view, AT(lab.base), .flags = WITH_REPLAY,
+     .help = "show what this node gets, sends and logs; NAME:raft\n"
+             "shows its messages of Raft, too"},
+    {"--log-stderr", NULL, option_flag, RUN(log_stderr), .flags = WITH_REPLAY, .help = "show what nodes log"},
+    {"--log-net-send", NULL, option_flag, RUN(log_net_send), .flags = WITH_REPLAY, .help = "show messages as they are sent"},
+    {"--log-net-recv", NULL, option_flag, RUN(log_net_recv), .flags = WITH_REPLAY, .help = "show messages as they arrive"},
+    OPTION_HELP("this text"),
+    {.help = "\n"
+             "Exit status: 0 valid, 1 invalid, 2 unknown, 3 the test itself could not run.\n"
+             "\n"
+             "Examples:\n"
+             "  vortex-lua test -w echo echo.lua\n"
+             "  vortex-lua test -w broadcast --node-count 5 --rate 100 --latency 50 \\\n"
+             "      --nemesis partition broadcast.lua\n"
+             "  vortex-lua test -w lin-kv --nemesis partition:halves,kill,pause --seeds 200 \\\n"
+             "      kv.lua -- --replicas 3\n"
+             "  vortex-lua test --budget 5m --nemesis kill --keep failures counter.lua\n"
+             "  vortex-lua test -w echo --bin ./echo.lua --node-count 1 --time-limit 10"},
+    {0},
+};
 
 /* ---- the whole line ---- */
-
-/* Whether an option describes the run itself. With --replay, only the file may do that. */
-static bool describes_run(int option)
-{
-  switch (option) {
-  case OPT_BIN:
-  case OPT_DIAGRAM:
-  case OPT_JOBS:
-  case OPT_KEEP:
-  case OPT_LIBRARY:
-  case OPT_LOG_NET_RECV:
-  case OPT_LOG_NET_SEND:
-  case OPT_LOG_STDERR:
-  case OPT_NODE:
-  case OPT_NO_SHRINK:
-  case OPT_REPLAY:
-  case OPT_REPORT:
-  case OPT_SHRINK:
-  case OPT_UNTIL:
-    return false;
-  default:
-    return true;
-  }
-}
-
-/* Whether an option is left out of the command that reproduces a run: it chooses seeds, which that command does itself, or names an output
- * file. */
-static bool is_for_this_once(int option)
-{
-  return option == OPT_SEED || option == OPT_SEEDS || option == OPT_TEST_COUNT || option == OPT_BUDGET || option == OPT_REPORT ||
-         option == OPT_DIAGRAM;
-}
 
 static void keep_words(struct test_options *o, char **argv, int from, int to)
 {
@@ -338,37 +351,45 @@ static void keep_words(struct test_options *o, char **argv, int from, int to)
   }
 }
 
+static bool take(const struct option_row *row, const char *text, void *target, char **words, int count)
+{
+  struct test_options *o = target;
+  o->given |= row->flags;
+  o->lab.given |= row->flags & (WITH_REPLAY - 1);
+  if (!(row->flags & WITH_REPLAY)) {
+    o->about_run = words[0];
+  }
+  if (!(row->flags & THIS_ONCE)) {
+    keep_words(o, words, 0, count);
+  }
+  return option_store(row, text, o);
+}
+
+static const struct command_line command_line = {"vortex-lua test --help", rows, .help_column = 29, .aligns_names = true, .take = take};
+
 /* Whether a word after the script is one of our options. The script would get it as an argument, which is rarely intended, and hard to
  * notice. */
 static bool is_late_option(const char *word)
 {
-  if (strncmp(word, "-w", 2) == 0) {
-    return true;
-  }
-  size_t len = strcspn(word, "=");
-  for (const struct option *o = long_options; o->name != NULL; o++) {
-    if (len > 2 && strncmp(word, "--", 2) == 0 && len - 2 == strlen(o->name) && strncmp(word + 2, o->name, len - 2) == 0) {
-      return true;
-    }
-  }
-  return false;
+  return strncmp(word, "-w", 2) == 0 ||
+         (strncmp(word, "--", 2) == 0 && command_line_find(&command_line, slice_of(word + 2, strcspn(word + 2, "="))) != NULL);
 }
 
 /* Finds the script and its arguments after the options. */
-static bool take_script(struct parse *p, int argc, char **argv)
+static bool take_script(struct test_options *o, int argc, char **argv, int at)
 {
-  struct lab_config *base = &p->o->lab.base;
-  int at = optind;
+  struct lab_config *base = &o->lab.base;
   bool raw = strcmp(argv[at - 1], "--") == 0; /* no option has this value */
-  const char *slash = p->bin != NULL ? strrchr(p->bin, '/') : NULL;
-  const char *program = slash != NULL ? slash + 1 : p->bin;
-  if (p->bin != NULL && strcmp(program, "vortex-lua") != 0) {
-    base->script = p->bin;
+  keep_words(o, argv, at - raw, argc);
+  const char *slash = o->bin != NULL ? strrchr(o->bin, '/') : NULL;
+  const char *program = slash != NULL ? slash + 1 : o->bin;
+  if (o->bin != NULL && strcmp(program, "vortex-lua") != 0) {
+    base->script = o->bin;
   } else if (at < argc) {
     base->script = argv[at++];
   } else {
     lab_print(stderr, "vortex-lua: a script expected%s (vortex-lua test --help shows how)",
-              p->bin != NULL ? " behind --, since --bin names vortex-lua itself" : "");
+              o->bin != NULL ? " behind --, since --bin names vortex-lua itself" : "");
     return false;
   }
   if (!raw && at < argc && strcmp(argv[at], "--") == 0) {
@@ -396,18 +417,19 @@ static uint64_t fresh_seed(void)
   return seed;
 }
 
-static bool settle_seeds(struct parse *p)
+static bool settle_seeds(struct test_options *o)
 {
-  struct test_options *o = p->o;
-  o->swarm = p->seeds || o->budget_ns > 0;
-  if (p->seed && p->seeds) {
+  bool seed = o->given & GIVEN_SEED;
+  bool seeds = o->given & GIVEN_SEEDS;
+  o->swarm = seeds || o->budget_ns > 0;
+  if (seed && seeds) {
     lab_print(stderr, "vortex-lua: --seed and --seeds (or --test-count) exclude each other: --seeds A-B is a campaign of these seeds");
     return false;
   }
-  if (!p->seed && !p->seeds) {
+  if (!seed && !seeds) {
     o->first = o->budget_ns > 0 ? 1 : fresh_seed();
   }
-  if (!p->seeds) {
+  if (!seeds) {
     o->last = o->budget_ns > 0 ? UINT64_MAX : o->first;
   }
   if (o->lab.base.view != NULL && o->first != o->last) {
@@ -417,17 +439,42 @@ static bool settle_seeds(struct parse *p)
   return true;
 }
 
-static bool settle_replay(struct parse *p)
+/* The file of --replay describes the run completely. False: it is invalid or cannot be read; the reason is on stderr. */
+static bool open_replay(struct test_options *o)
 {
-  struct test_options *o = p->o;
-  if (!p->shrink) {
+  struct buf text = {0};
+  struct buf why = {0};
+  bool good = app_read_file(o->replay_file, SCENARIO_MAX, &text);
+  if (!good) {
+    buf_append_str(&why, strerror(errno));
+  } else {
+    good = lab_scenario_read(&o->replay, buf_slice(&text), &why);
+  }
+  if (good) {
+    lab_scenario_apply(&o->replay, &o->lab.base);
+    o->lab.base.journal = true;
+    o->lab.base.story = LAB_STORY_TOO;
+    o->lab.given = ~0u; /* no value is drawn at random */
+    o->lab.clients_per_node = 0;
+    o->first = o->last = o->lab.base.seed;
+  } else {
+    lab_print(stderr, "vortex-lua: --replay: %s: %.*s", o->replay_file, (int)why.len, why.data);
+  }
+  buf_free(&text);
+  buf_free(&why);
+  return good;
+}
+
+static bool settle_replay(struct test_options *o)
+{
+  if (!(o->given & GIVEN_SHRINK)) {
     o->shrink = o->first == o->last && o->replay_file == NULL && o->lab.base.until_ns == 0;
   }
-  if (o->replay_file != NULL && p->about_run != NULL) {
-    lab_print(stderr, "vortex-lua: %s cannot be given with --replay: the file says all about the run", p->about_run);
+  if (o->replay_file != NULL && o->about_run != NULL) {
+    lab_print(stderr, "vortex-lua: %s cannot be given with --replay: the file says all about the run", o->about_run);
     return false;
   }
-  return o->replay_file == NULL || test_replay_open(o);
+  return o->replay_file == NULL || open_replay(o);
 }
 
 /* Parses the option with which a campaign starts a worker process; it is for internal use, and not in the help. Returns the index of the
@@ -441,40 +488,14 @@ static int take_descriptors(struct test_options *o, int argc, char **argv)
   return 3;
 }
 
-static enum options_result parse_all(struct parse *p, int argc, char **argv)
+static enum options_result parse_all(struct test_options *o, int argc, char **argv)
 {
-  struct test_options *o = p->o;
-  int option;
-  int begin = take_descriptors(o, argc, argv);
+  int skipped = take_descriptors(o, argc, argv) - 1;
+  int rest;
   keep_words(o, argv, 0, 2);
-  optind = begin;
-  opterr = 0;
-  while ((option = getopt_long(argc, argv, "+:hw:", long_options, NULL)) != -1) {
-    if (option == 'h') {
-      test_help_print();
-      return OPTIONS_DONE;
-    }
-    if (option == ':') {
-      lab_print(stderr, "vortex-lua: %s needs a value", argv[optind - 1]);
-      return OPTIONS_BAD;
-    }
-    if (option == '?') {
-      app_report_unknown_option(argv[optind - 1], long_options, "vortex-lua test --help");
-      return OPTIONS_BAD;
-    }
-    if (!parse_one(p, option)) {
-      return OPTIONS_BAD;
-    }
-    if (describes_run(option)) {
-      p->about_run = argv[begin];
-    }
-    if (!is_for_this_once(option)) {
-      keep_words(o, argv, begin, optind);
-    }
-    begin = optind;
-  }
-  keep_words(o, argv, begin, argc);
-  return take_script(p, argc, argv) && settle_seeds(p) && settle_replay(p) ? OPTIONS_RUN : OPTIONS_BAD;
+  enum options_result result = command_line_parse(&command_line, o, argc - skipped, argv + skipped, &rest);
+  return result != OPTIONS_RUN || (take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o)) ? result
+                                                                                                                      : OPTIONS_BAD;
 }
 
 /* Warns about options that the workload does not use. Maelstrom accepts them, too, and its command lines have to work here. A user's own
@@ -515,7 +536,7 @@ enum options_result test_options_parse(struct test_options *o, int argc, char **
   if (o->command == NULL) {
     abort();
   }
-  enum options_result result = parse_all(&(struct parse){.o = o}, argc, argv);
+  enum options_result result = parse_all(o, argc, argv);
   if (result == OPTIONS_RUN) {
     lab_header_read(o->lab.base.script, &o->lab.header);
     if (o->tasks_fd < 0) {

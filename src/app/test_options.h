@@ -2,7 +2,7 @@
 #ifndef VORTEX_APP_TEST_OPTIONS_H
 #define VORTEX_APP_TEST_OPTIONS_H
 
-#include "app/options.h"
+#include "app/command_line.h"
 #include "lab/campaign/swarm.h"
 #include "lab/scenario/scenario.h"
 
@@ -24,6 +24,10 @@ struct test_options {
 
   const char **command; /* owned, its words borrowed from argv: the command line without the options that choose seeds */
   size_t command_count;
+
+  unsigned given;        /* the flags of all given options */
+  const char *about_run; /* a given option that describes the run; NULL = none */
+  const char *bin;
 
   int tasks_fd, results_fd; /* set in a worker process; else -1 */
 };

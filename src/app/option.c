@@ -1,6 +1,6 @@
 /* Parses numbers and times more strictly than strtoull() and strtod(): these also accept signs, leading blanks, hexadecimal numbers and
  * infinity. */
-#include "app/option_values.h"
+#include "app/option.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -56,14 +56,33 @@ bool app_parse_count(const char *option, const char *text, uint64_t min, uint64_
   return false;
 }
 
-bool app_parse_unsigned(const char *option, const char *text, unsigned min, unsigned max, unsigned *out)
+bool option_flag(const struct option_row *row, const char *text, void *field)
 {
-  uint64_t value;
-  if (!app_parse_count(option, text, min, max, &value)) {
-    return false;
-  }
-  *out = (unsigned)value;
+  (void)row;
+  (void)text;
+  *(bool *)field = true;
   return true;
+}
+
+bool option_text(const struct option_row *row, const char *text, void *field)
+{
+  (void)row;
+  *(const char **)field = text != NULL ? text : "";
+  return true;
+}
+
+bool option_path(const struct option_row *row, const char *text, void *field)
+{
+  *(const char **)field = text;
+  return text[0] != '\0' || app_report_bad_value(row->name, strcmp(row->value, "DIR") == 0 ? "a folder" : "a file", text);
+}
+
+bool option_count(const struct option_row *row, const char *text, void *field)
+{
+  uint64_t value = 0;
+  bool good = app_parse_count(row->name, text, 1, row->max, &value);
+  *(unsigned *)field = (unsigned)value;
+  return good;
 }
 
 static bool parse_time(const char *option, const char *text, const char *unit, double ns_per_unit, bool zero, uint64_t *out_ns)
@@ -80,22 +99,22 @@ static bool parse_time(const char *option, const char *text, const char *unit, d
   return false;
 }
 
-bool app_parse_seconds(const char *option, const char *text, uint64_t *out_ns)
+bool option_seconds(const struct option_row *row, const char *text, void *field)
 {
-  return parse_time(option, text, "seconds", 1e9, true, out_ns);
+  return parse_time(row->name, text, "seconds", 1e9, true, field);
 }
 
-bool app_parse_positive_seconds(const char *option, const char *text, uint64_t *out_ns)
+bool option_positive_seconds(const struct option_row *row, const char *text, void *field)
 {
-  return parse_time(option, text, "seconds", 1e9, false, out_ns);
+  return parse_time(row->name, text, "seconds", 1e9, false, field);
 }
 
-bool app_parse_milliseconds(const char *option, const char *text, uint64_t *out_ns)
+bool option_milliseconds(const struct option_row *row, const char *text, void *field)
 {
-  return parse_time(option, text, "milliseconds", 1e6, true, out_ns);
+  return parse_time(row->name, text, "milliseconds", 1e6, true, field);
 }
 
-bool app_parse_duration(const char *option, const char *text, uint64_t *out_ns)
+bool option_duration(const struct option_row *row, const char *text, void *field)
 {
   double value;
   const char *end;
@@ -107,21 +126,22 @@ bool app_parse_duration(const char *option, const char *text, uint64_t *out_ns)
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
       double s = value * units[i].s;
       if (strcmp(end, units[i].unit) == 0 && s >= 1e-9 && s <= TIME_MAX) {
-        *out_ns = (uint64_t)(s * 1e9);
+        *(uint64_t *)field = (uint64_t)(s * 1e9);
         return true;
       }
     }
   }
-  return app_report_bad_value(option, "a time such as 30s, 5m or 1h", text);
+  return app_report_bad_value(row->name, "a time such as 30s, 5m or 1h", text);
 }
 
-bool app_parse_rate(const char *option, const char *text, double max, double *out)
+bool option_rate(const struct option_row *row, const char *text, void *field)
 {
+  double *out = field;
   const char *end;
-  if (number(text, out, &end) && *end == '\0' && *out > 0 && *out <= max) {
+  if (number(text, out, &end) && *end == '\0' && *out > 0 && *out <= row->max) {
     return true;
   }
-  lab_print(stderr, "vortex-lua: %s: a number above 0 and up to %.0f expected, not \"%s\"", option, max, text);
+  lab_print(stderr, "vortex-lua: %s: a number above 0 and up to %u expected, not \"%s\"", row->name, row->max, text);
   return false;
 }
 
