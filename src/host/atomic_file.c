@@ -7,19 +7,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define READ_BYTES 65536
+#include "base/write_all.h"
 
-static int write_fully(int fd, struct slice bytes)
-{
-  while (bytes.len > 0) {
-    ssize_t n = write(fd, bytes.ptr, bytes.len);
-    if (n < 0 && errno != EINTR) {
-      return -1;
-    }
-    bytes = n > 0 ? slice_of(bytes.ptr + n, bytes.len - (size_t)n) : bytes;
-  }
-  return 0;
-}
+#define READ_BYTES 65536
 
 int atomic_file_write(int dir, const char *name, struct slice text)
 {
@@ -29,7 +19,7 @@ int atomic_file_write(int dir, const char *name, struct slice text)
   if (fd < 0) {
     return -1;
   }
-  int result = write_fully(fd, text) != 0 || fsync(fd) != 0 ? -1 : 0;
+  int result = !write_all(fd, text.ptr, text.len) || fsync(fd) != 0 ? -1 : 0;
   int error = errno;
   if (close(fd) != 0 && result == 0) {
     result = -1;

@@ -2,7 +2,6 @@
 #include "host/log.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/escape.h"
+#include "base/write_all.h"
 #include "json/write.h"
 
 static const char *const level_names[] = {
@@ -47,21 +47,6 @@ static void update_date(struct host_log *log, time_t second)
       memcpy(log->date, "0000-00-00T00:00:00", sizeof "0000-00-00T00:00:00");
     }
     log->second = second;
-  }
-}
-
-static void write_all(int fd, struct slice bytes)
-{
-  while (bytes.len > 0) {
-    ssize_t n = write(fd, bytes.ptr, bytes.len);
-    if (n >= 0) {
-      bytes = slice_of(bytes.ptr + n, bytes.len - (size_t)n);
-    } else if (errno == EAGAIN) {
-      struct pollfd writable = {.fd = fd, .events = POLLOUT};
-      poll(&writable, 1, -1);
-    } else if (errno != EINTR) {
-      return;
-    }
   }
 }
 
@@ -107,7 +92,7 @@ void host_log_write(struct host_log *log, enum log_level level, struct slice tex
   if (log->before_write != NULL) {
     log->before_write(log->before_write_arg);
   }
-  write_all(log->fd, buf_slice(&entry));
+  write_all(log->fd, entry.data, entry.len);
   errno = saved;
   buf_free(&entry);
 }
