@@ -21,31 +21,21 @@
 
 #define FORWARD_TYPE "vortex.forward" /* type of the message that carries a forwarded request between members */
 
-enum op_kind {
-  OP_TIMER,        /* started by the service */
-  OP_RPC,          /* waits for a reply */
-  OP_RELEASE,      /* internal: sends the lines held since init */
-  OP_REPLAY,       /* internal: handles the requests that waited for on_init */
-  OP_STOP_TIMEOUT, /* internal: ends the node after NODE_STOP_TIMEOUT_NS */
+struct op;
 
-  OP_PROPOSAL, /* a proposal of the service to a Raft group */
-  OP_READ,
-  OP_ADMIN,         /* membership change or leadership transfer */
-  OP_GROUPS_TURN,   /* internal: a turn of the Raft groups */
-  OP_GROUPS_RETRY,  /* internal: tries again to allocate log space */
-  OP_GROUPS_MARKER, /* internal: writes a marker to the idle log */
-  OP_GROUP_TIME,    /* internal: a group's next deadline */
-};
+/* Runs when the deadline of an operation has come. It must free, disarm or arm the operation. */
+typedef void (*op_fn)(struct node *n, struct op *op);
 
 /* A pending operation. It is in node->ops under its token, and in node->timers while it has a deadline. */
 struct op {
   struct heap_entry timer; /* must be first: a heap entry is cast to its operation */
-  enum op_kind kind;
-  int status; /* status if the deadline passes */
+  op_fn due;
+  void (*forget)(void *subject); /* frees the subject of an operation that the service cancels */
+  int status;                    /* status if the deadline passes */
   uint64_t token;
   uint64_t timeout_ns;
   void *tag;
-  struct endpoint *peer; /* OP_RPC: the endpoint that must reply; holds a reference */
+  struct endpoint *peer; /* the endpoint that must reply to an RPC; holds a reference. NULL = no RPC */
   void *subject;         /* Raft operations: the proposal, read or request; NULL = complete, only the answer is pending */
   struct op *next_free;
 };
@@ -129,7 +119,9 @@ struct node {
 };
 
 /* op.c */
-struct op *op_new(struct node *n, enum op_kind kind, void *tag);
+struct op *op_new(struct node *n, op_fn due, void *tag);
+struct op *op_new_rpc(struct node *n, struct endpoint *peer, void *tag); /* its token is the message id */
+void op_expire(struct node *n, struct op *op);                           /* the op_fn of timers and RPCs: completes with op->status */
 void op_free(struct node *n, struct op *op);
 void op_arm(struct node *n, struct op *op,
             uint64_t deadline_ns); /* a deadline in the past means the next wake-up, in the order of the calls */
@@ -146,7 +138,6 @@ void send_release(struct node *n, const struct endpoint *only); /* only: lines t
 void send_forget_held(struct node *n);
 
 /* receive.c */
-void receive_replay(struct node *n);
 void receive_forget_waiting(struct node *n);
 void receive_refuse_waiting(struct node *n);
 void receive_refuse(struct node *n, const struct node_message *message, int error, struct slice text);

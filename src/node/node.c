@@ -117,6 +117,12 @@ static void finish(struct node *n)
   report_suppressed(n);
 }
 
+static void stop_due(struct node *n, struct op *op)
+{
+  op_free(n, op);
+  node_stop(n);
+}
+
 void node_stop(struct node *n)
 {
   if (n->state >= NODE_STOPPING) {
@@ -129,7 +135,7 @@ void node_stop(struct node *n)
     finish(n);
     return;
   }
-  op_arm(n, op_new(n, OP_STOP_TIMEOUT, NULL), n->env.now(n->env.self) + NODE_STOP_TIMEOUT_NS);
+  op_arm(n, op_new(n, stop_due, NULL), n->env.now(n->env.self) + NODE_STOP_TIMEOUT_NS);
   op_fail_rpcs(n);
   stop_replica(n);
   node_stop_if_idle(n);
@@ -159,7 +165,7 @@ void node_fail(struct node *n)
 {
   n->failed = true;
   /* This may be a call from within the service, so the node ends in the next call from its environment. */
-  op_arm(n, op_new(n, OP_STOP_TIMEOUT, NULL), 0);
+  op_arm(n, op_new(n, stop_due, NULL), 0);
 }
 
 void node_fail_by_disk(struct node *n)

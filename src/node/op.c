@@ -2,33 +2,42 @@
  * They complete in the order of deadline and start, never in that of a hash table: a simulated run must be reproducible. */
 #include <stdlib.h>
 
+#include "base/memory.h"
 #include "node/internal.h"
 
 #define TIMER_TOKEN (UINT64_C(1) << 63)
 
-struct op *op_new(struct node *n, enum op_kind kind, void *tag)
+static struct op *add(struct node *n, uint64_t token, op_fn due, void *tag)
 {
-  assert(kind == OP_TIMER || !n->applying);
   struct op *op = n->free_ops;
   if (op != NULL) {
     n->free_ops = op->next_free;
   } else {
-    op = malloc(sizeof *op);
-    if (op == NULL) {
-      abort();
-    }
+    op = memory_must(malloc(sizeof *op));
   }
-  *op = (struct op){.kind = kind, .tag = tag};
-  op->token = kind == OP_RPC ? n->next_rpc_id++ : TIMER_TOKEN | n->next_timer++;
+  *op = (struct op){.due = due, .token = token, .tag = tag};
   map_put(&n->ops, op->token, op);
+  return op;
+}
+
+struct op *op_new(struct node *n, op_fn due, void *tag)
+{
+  assert(due == op_expire || !n->applying);
+  return add(n, TIMER_TOKEN | n->next_timer++, due, tag);
+}
+
+struct op *op_new_rpc(struct node *n, struct endpoint *peer, void *tag)
+{
+  assert(!n->applying);
+  struct op *op = add(n, n->next_rpc_id++, op_expire, tag);
+  op->peer = peer;
+  peer->refs++;
   return op;
 }
 
 void op_free(struct node *n, struct op *op)
 {
-  if (heap_contains(&op->timer)) {
-    heap_remove(&n->timers, &op->timer);
-  }
+  op_disarm(n, op);
   map_remove(&n->ops, op->token);
   if (op->peer != NULL) {
     op->peer->refs--;
@@ -49,9 +58,7 @@ static void ask_wake(struct node *n)
 
 void op_arm(struct node *n, struct op *op, uint64_t deadline_ns)
 {
-  if (heap_contains(&op->timer)) {
-    heap_remove(&n->timers, &op->timer);
-  }
+  op_disarm(n, op);
   op->timer.deadline = deadline_ns > n->turn_ns ? deadline_ns : n->turn_ns;
   heap_push(&n->timers, &op->timer);
   ask_wake(n);
@@ -72,7 +79,7 @@ void op_arm_after(struct node *n, struct op *op, uint64_t delay_ns)
 
 void op_complete(struct node *n, struct op *op, int status, const struct node_message *reply)
 {
-  assert(op->kind == OP_RPC || op->kind == OP_TIMER);
+  assert(op->due == op_expire);
   uint64_t token = op->token;
   void *tag = op->tag;
   op_free(n, op);
@@ -87,43 +94,9 @@ void op_answer(struct node *n, struct op *op, int status, const struct node_answ
   n->behavior.answer(n->behavior.self, token, tag, status, answer);
 }
 
-static void run(struct node *n, struct op *op)
+void op_expire(struct node *n, struct op *op)
 {
-  switch (op->kind) {
-  case OP_TIMER:
-  case OP_RPC:
-    op_complete(n, op, op->status, NULL);
-    break;
-  case OP_RELEASE:
-    op_free(n, op);
-    send_release(n, NULL);
-    break;
-  case OP_REPLAY:
-    op_free(n, op);
-    receive_replay(n);
-    break;
-  case OP_STOP_TIMEOUT:
-    op_free(n, op);
-    node_stop(n);
-    break;
-  case OP_PROPOSAL:
-  case OP_READ:
-  case OP_ADMIN:
-    n->replica->op_due(op);
-    break;
-  case OP_GROUPS_TURN:
-    n->replica->turn(n);
-    break;
-  case OP_GROUPS_RETRY:
-    n->replica->retry(n);
-    break;
-  case OP_GROUPS_MARKER:
-    n->replica->append_marker(n);
-    break;
-  case OP_GROUP_TIME:
-    n->replica->time(n, op);
-    break;
-  }
+  op_complete(n, op, op->status, NULL);
 }
 
 void op_run_due(struct node *n)
@@ -136,7 +109,8 @@ void op_run_due(struct node *n)
   uint64_t until_sequence = n->timers.next_sequence;
   struct heap_entry *e;
   while (n->state != NODE_STOPPED && (e = heap_min(&n->timers)) != NULL && e->deadline <= now && e->sequence < until_sequence) {
-    run(n, (struct op *)e);
+    struct op *op = (struct op *)e;
+    op->due(n, op);
   }
   ask_wake(n);
 }
@@ -157,7 +131,7 @@ void op_fail_rpcs(struct node *n)
   size_t count = 0;
   for (size_t i = 0; i < n->ops.cap; i++) {
     struct op *op = n->ops.slots[i].value;
-    if (op != NULL && op->kind == OP_RPC) {
+    if (op != NULL && op->peer != NULL) {
       tokens[count++] = op->token;
     }
   }
@@ -173,7 +147,7 @@ void op_fail_rpcs(struct node *n)
 
 uint64_t node_timer(struct node *n, uint64_t delay_ns, void *tag)
 {
-  struct op *op = op_new(n, OP_TIMER, tag);
+  struct op *op = op_new(n, op_expire, tag);
   op_arm_after(n, op, delay_ns);
   return op->token;
 }
@@ -183,8 +157,8 @@ void node_cancel(struct node *n, uint64_t token)
   struct op *op = map_get(&n->ops, token);
   assert(!n->applying);
   if (op != NULL) {
-    if (op->subject != NULL) {
-      n->replica->op_forget(op);
+    if (op->subject != NULL && op->forget != NULL) {
+      op->forget(op->subject);
     }
     op_free(n, op);
   }

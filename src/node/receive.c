@@ -192,6 +192,12 @@ static bool knows_skips(const struct node *n)
   return known;
 }
 
+static void release_due(struct node *n, struct op *op)
+{
+  op_free(n, op);
+  send_release(n, NULL);
+}
+
 /* Handles the first init: sets the node's identity, starts the service and answers. */
 static void start(struct node *n, struct node_request *request, const struct json_envelope *e, struct slice ids, struct slice founders)
 {
@@ -209,7 +215,7 @@ static void start(struct node *n, struct node_request *request, const struct jso
   }
   if (n->config.hold_ns > 0) {
     n->holding = true;
-    op_arm(n, op_new(n, OP_RELEASE, NULL), n->env.now(n->env.self) + n->config.hold_ns);
+    op_arm(n, op_new(n, release_due, NULL), n->env.now(n->env.self) + n->config.hold_ns);
   }
   enum node_init_result result = n->behavior.init(n->behavior.self);
   if (result == NODE_INIT_FAILED) {
@@ -508,22 +514,9 @@ void node_receive_scanned(struct node *n, struct slice line, const struct json_e
 
 /* ---- requests that waited for on_init ---- */
 
-void node_ready(struct node *n)
+static void replay_due(struct node *n, struct op *op)
 {
-  if (n->ready) {
-    return;
-  }
-  n->ready = true;
-  if (!knows_skips(n)) {
-    node_fail(n);
-  }
-  if (n->waiting_count > 0) {
-    op_arm(n, op_new(n, OP_REPLAY, NULL), n->env.now(n->env.self));
-  }
-}
-
-void receive_replay(struct node *n)
-{
+  op_free(n, op);
   struct deferred_request *w = n->waiting_first;
   n->waiting_first = NULL;
   n->waiting_last = &n->waiting_first;
@@ -536,6 +529,20 @@ void receive_replay(struct node *n)
     }
     free(w);
     w = next;
+  }
+}
+
+void node_ready(struct node *n)
+{
+  if (n->ready) {
+    return;
+  }
+  n->ready = true;
+  if (!knows_skips(n)) {
+    node_fail(n);
+  }
+  if (n->waiting_count > 0) {
+    op_arm(n, op_new(n, replay_due, NULL), n->env.now(n->env.self));
   }
 }
 

@@ -10,21 +10,11 @@
 struct endpoint;
 struct node;
 struct node_message;
-struct op;
 
 struct node_replica {
   int (*start)(struct node *n); /* the node is initialized. 0, or an error that has been logged */
   bool (*receive)(struct node *n, struct slice line, const struct endpoint *from,
                   const struct node_message *message); /* false: not a Raft message */
-
-  /* Operations whose deadline has come, by enum op_kind. */
-  void (*turn)(struct node *n);
-  void (*retry)(struct node *n);
-  void (*append_marker)(struct node *n);
-  void (*time)(struct node *n, struct op *op);
-  void (*op_due)(struct op *op);
-
-  void (*op_forget)(struct op *op); /* the operation was cancelled */
   bool (*has_group)(const struct node *n, struct slice name);
   void (*stop)(struct node *n);
   void (*free)(struct node *n);

@@ -97,11 +97,9 @@ void node_line_send(struct node *n)
 uint64_t node_line_rpc(struct node *n, uint64_t timeout_ns, void *tag)
 {
   assert(n->line_to != NULL);
-  struct op *op = op_new(n, OP_RPC, tag);
+  struct op *op = op_new_rpc(n, n->line_to, tag);
   op->status = ERROR_TIMEOUT;
   op->timeout_ns = timeout_ns < NODE_RPC_TIMEOUT_MAX_NS ? timeout_ns : NODE_RPC_TIMEOUT_MAX_NS;
-  op->peer = n->line_to;
-  op->peer->refs++;
   uint64_t token = op->token;
   if (n->state != NODE_RUNNING) {
     close_line(n);

@@ -21,8 +21,9 @@ static void unlink_admin_request(struct admin_request *a)
   }
 }
 
-void admin_request_free(struct admin_request *a)
+static void admin_request_free(void *subject)
 {
+  struct admin_request *a = subject;
   unlink_admin_request(a);
   free(a);
 }
@@ -33,13 +34,21 @@ static void finish_admin_request(struct admin_request *a, int status)
   admin_request_free(a);
 }
 
+static void admin_request_due(struct node *n, struct op *op)
+{
+  struct admin_request *a = op->subject;
+  int status = a->sent ? ERROR_TIMEOUT : a->group->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM;
+  admin_request_free(a);
+  op_answer(n, op, status, NULL);
+}
+
 /* Creates a request. NULL: `error` was set, and the operation is answered with it and the text in gs->scratch. */
 static struct admin_request *new_admin_request(struct node_group *g, enum admin_request_kind kind, int error, uint64_t timeout_ns,
                                                void *tag, uint64_t *token)
 {
   struct groups *gs = g->groups;
   struct node *n = gs->node;
-  struct op *op = op_new(n, OP_ADMIN, tag);
+  struct op *op = op_new(n, admin_request_due, tag);
   *token = op->token;
   if (gs->stopped || n->state > NODE_RUNNING) {
     error = ERROR_STOPPED;
@@ -65,6 +74,7 @@ static struct admin_request *new_admin_request(struct node_group *g, enum admin_
   }
   g->requests = a;
   op->subject = a;
+  op->forget = admin_request_free;
   op_arm_after(n, op, timeout_ns);
   group_schedule(g);
   return a;
@@ -401,15 +411,6 @@ void admin_request_replied(struct node_group *g, uint64_t number, int error, uin
 }
 
 /* ---- the end ---- */
-
-void admin_request_due(struct op *op)
-{
-  struct admin_request *a = op->subject;
-  struct node *n = a->group->groups->node;
-  int status = a->sent ? ERROR_TIMEOUT : a->group->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM;
-  admin_request_free(a);
-  op_answer(n, op, status, NULL);
-}
 
 void admin_requests_stop(struct node_group *g)
 {

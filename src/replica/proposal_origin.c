@@ -133,8 +133,9 @@ static int final_error(const struct proposal *p, int otherwise)
   return p->refusal == 0 || p->refusal == ERROR_NOT_LEADER ? otherwise : p->refusal;
 }
 
-void proposal_forget(struct proposal *p)
+static void proposal_forget(void *subject)
 {
+  struct proposal *p = subject;
   p->group->proposal_count--;
   p->group->proposal_bytes -= p->len;
   leave_window(p);
@@ -147,13 +148,22 @@ static void finish(struct proposal *p, int status, long long code, const struct 
   proposal_forget(p);
 }
 
+static void proposal_due(struct node *n, struct op *op)
+{
+  struct proposal *p = op->subject;
+  const struct node_group *g = p->group;
+  int status = final_error(p, g->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM);
+  proposal_forget(p);
+  op_answer(n, op, status, NULL);
+}
+
 /* ---- what the service calls ---- */
 
 uint64_t node_group_propose(struct node_group *g, struct slice command, uint64_t timeout_ns, void *tag)
 {
   struct groups *gs = g->groups;
   struct node *n = gs->node;
-  struct op *op = op_new(n, OP_PROPOSAL, tag);
+  struct op *op = op_new(n, proposal_due, tag);
   uint64_t token = op->token;
   buf_clear(&gs->scratch);
   json_canonical(command, &gs->scratch);
@@ -173,22 +183,13 @@ uint64_t node_group_propose(struct node_group *g, struct slice command, uint64_t
   *p = (struct proposal){.group = g, .op = op, .len = gs->scratch.len};
   memcpy(p->command, gs->scratch.data, gs->scratch.len);
   op->subject = p;
+  op->forget = proposal_forget;
   g->proposal_count++;
   g->proposal_bytes += p->len;
   put_last(&g->waiting, p);
   op_arm_after(n, op, timeout_ns);
   group_schedule(g);
   return token;
-}
-
-void proposal_due(struct op *op)
-{
-  struct proposal *p = op->subject;
-  const struct node_group *g = p->group;
-  int status = final_error(p, g->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM);
-  struct node *n = g->groups->node;
-  proposal_forget(p);
-  op_answer(n, op, status, NULL);
 }
 
 /* ---- the session ---- */

@@ -17,6 +17,8 @@ static uint64_t wire_id(void *self, struct slice name)
 /* ---- life ---- */
 
 static const struct node_replica replica;
+static void groups_turn(struct node *n, struct op *op);
+static void groups_time(struct node *n, struct op *op);
 
 static struct groups *need_groups(struct node *n)
 {
@@ -169,7 +171,7 @@ static int start_group(struct node_group *g)
     error = storage_recover_group(g);
   }
   if (error == 0) {
-    g->timer = op_new(gs->node, OP_GROUP_TIME, NULL);
+    g->timer = op_new(gs->node, groups_time, NULL);
     g->timer->subject = g;
     g->changed = g->applied > 0;
     g->leaderless_since_ns = node_now(gs->node);
@@ -215,7 +217,7 @@ static void ask_turn(struct groups *gs)
   }
   gs->turn_asked = true;
   if (gs->turn == NULL) {
-    gs->turn = op_new(gs->node, OP_GROUPS_TURN, NULL);
+    gs->turn = op_new(gs->node, groups_turn, NULL);
   }
   op_arm(gs->node, gs->turn, node_now(gs->node));
 }
@@ -511,10 +513,10 @@ static void turn_of(struct node_group *g)
   settle(g);
 }
 
-static void groups_turn(struct node *n)
+static void groups_turn(struct node *n, struct op *op)
 {
   struct groups *gs = n->groups;
-  op_disarm(n, gs->turn);
+  op_disarm(n, op);
   gs->turn_asked = false;
   for (size_t i = 0; i < gs->count && !gs->stopped; i++) {
     if (gs->list[i]->due) {
@@ -538,18 +540,6 @@ static void groups_time(struct node *n, struct op *op)
   finish(n->groups);
 }
 
-static void groups_retry(struct node *n)
-{
-  op_disarm(n, n->groups->retry);
-  storage_retry(n->groups);
-}
-
-static void groups_append_marker(struct node *n)
-{
-  op_disarm(n, n->groups->seal);
-  storage_append_marker(n->groups);
-}
-
 /* ---- the end ---- */
 
 static void groups_stop(struct node *n)
@@ -564,30 +554,6 @@ static void groups_stop(struct node *n)
   finish(gs);
 }
 
-/* ---- operations of the service ---- */
-
-static void groups_op_due(struct op *op)
-{
-  if (op->kind == OP_PROPOSAL) {
-    proposal_due(op);
-  } else if (op->kind == OP_READ) {
-    read_due(op);
-  } else {
-    admin_request_due(op);
-  }
-}
-
-static void groups_op_forget(struct op *op)
-{
-  if (op->kind == OP_PROPOSAL) {
-    proposal_forget(op->subject);
-  } else if (op->kind == OP_READ) {
-    read_free(op->subject);
-  } else if (op->kind == OP_ADMIN) {
-    admin_request_free(op->subject);
-  }
-}
-
 static bool groups_has_group(const struct node *n, struct slice name)
 {
   return groups_find(n->groups, name) != NULL;
@@ -596,12 +562,6 @@ static bool groups_has_group(const struct node *n, struct slice name)
 static const struct node_replica replica = {
     .start = groups_start,
     .receive = groups_receive,
-    .turn = groups_turn,
-    .retry = groups_retry,
-    .append_marker = groups_append_marker,
-    .time = groups_time,
-    .op_due = groups_op_due,
-    .op_forget = groups_op_forget,
     .has_group = groups_has_group,
     .stop = groups_stop,
     .free = groups_free,

@@ -293,7 +293,7 @@ struct groups {
   struct wal_op disk_op; /* current disk operation, for the error message */
   struct op *turn;
   struct op *retry;
-  struct op *seal;
+  struct op *marker;
   uint64_t idle_ns; /* when the log became idle */
   uint64_t self;
   struct map names; /* id -> struct known */
@@ -381,8 +381,6 @@ void storage_append(struct node_group *g, const struct raft_storage_append *appe
 void storage_append_entry(struct groups *gs, unsigned number, uint8_t type,
                           struct slice bytes); /* appends an entry to a log group that has no Raft core */
 void storage_pump(struct groups *gs);
-void storage_retry(struct groups *gs);
-void storage_append_marker(struct groups *gs);
 void storage_tell_capacity(struct node_group *g); /* reports the disk space to its core */
 
 /* ---- raft_rejoin.c ---- */
@@ -406,8 +404,6 @@ void proposals_turn(struct node_group *g, uint64_t now);
 void proposals_stop(struct node_group *g);
 void proposals_free(struct node_group *g);
 uint64_t proposals_later(const struct node_group *g); /* time of the next turn; UINT64_MAX = none */
-void proposal_due(struct op *op);
-void proposal_forget(struct proposal *p);
 
 /* Outcomes of this node's proposals. */
 void proposals_result(struct node_group *g, uint64_t session, uint64_t sequence, long long code, struct slice value);
@@ -450,8 +446,6 @@ void reads_confirm(struct node_group *g, uint64_t through, uint64_t index);
 void reads_finish(struct node_group *g);
 void reads_stop(struct node_group *g);
 void reads_free(struct node_group *g);
-void read_free(struct read *r);
-void read_due(struct op *op);
 
 /* ---- admin_request.c ---- */
 
@@ -459,8 +453,6 @@ void admin_requests_turn(struct node_group *g, uint64_t now);
 uint64_t admin_requests_later(const struct node_group *g);
 void admin_requests_stop(struct node_group *g);
 void admin_requests_free(struct node_group *g);
-void admin_request_free(struct admin_request *a);
-void admin_request_due(struct op *op);
 void admin_request_replied(struct node_group *g, uint64_t number, int error, uint64_t at);
 
 /* Handle an admin request of any member, this one included. It is answered at once with its state so far, and again with its result. */

@@ -12,8 +12,9 @@ static void unlink_read(struct read *r)
   *(r->next != NULL ? &r->next->prev : &g->reads_last) = r->prev;
 }
 
-void read_free(struct read *r)
+static void read_free(void *subject)
 {
+  struct read *r = subject;
   unlink_read(r);
   free(r);
 }
@@ -24,11 +25,19 @@ static void finish_read(struct read *r, int status)
   read_free(r);
 }
 
+static void read_due(struct node *n, struct op *op)
+{
+  const struct node_group *g = ((struct read *)op->subject)->group;
+  int status = g->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM;
+  read_free(op->subject);
+  op_answer(n, op, status, NULL);
+}
+
 uint64_t node_group_read(struct node_group *g, uint64_t timeout_ns, void *tag)
 {
   struct groups *gs = g->groups;
   struct node *n = gs->node;
-  struct op *op = op_new(n, OP_READ, tag);
+  struct op *op = op_new(n, read_due, tag);
   uint64_t token = op->token;
   if (gs->stopped || n->state > NODE_RUNNING) {
     groups_answer(gs, op, ERROR_STOPPED, 0, NULL);
@@ -39,6 +48,7 @@ uint64_t node_group_read(struct node_group *g, uint64_t timeout_ns, void *tag)
   *(g->reads_last != NULL ? &g->reads_last->next : &g->reads) = r;
   g->reads_last = r;
   op->subject = r;
+  op->forget = read_free;
   op_arm_after(n, op, timeout_ns);
   group_schedule(g);
   return token;
@@ -98,15 +108,6 @@ void reads_finish(struct node_group *g)
   if (g->reads != NULL && g->raft != NULL && g->groups->full) {
     refuse_late(g);
   }
-}
-
-void read_due(struct op *op)
-{
-  const struct node_group *g = ((struct read *)op->subject)->group;
-  struct node *n = g->groups->node;
-  int status = g->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM;
-  read_free(op->subject);
-  op_answer(n, op, status, NULL);
 }
 
 void reads_stop(struct node_group *g)

@@ -388,11 +388,21 @@ static bool tell_waiting_snapshots(const struct groups *gs)
   return any;
 }
 
+static void retry_due(struct node *n, struct op *op)
+{
+  struct groups *gs = n->groups;
+  op_disarm(n, op);
+  if (!gs->stopped) {
+    wal_retry(gs->wal);
+    storage_pump(gs);
+  }
+}
+
 static void try_again_later(struct groups *gs, bool full)
 {
   struct node *n = gs->node;
   if (gs->retry == NULL) {
-    gs->retry = op_new(n, OP_GROUPS_RETRY, NULL);
+    gs->retry = op_new(n, retry_due, NULL);
   }
   if (!heap_contains(&gs->retry->timer) || full != gs->full) {
     op_arm(n, gs->retry, node_now(n) + (full ? RETRY_NS : SNAPSHOT_RETRY_NS));
@@ -446,6 +456,22 @@ static void fail(struct groups *gs)
               (unsigned long long)op->offset, error_text(error));
 }
 
+static void marker_due(struct node *n, struct op *op)
+{
+  struct groups *gs = n->groups;
+  op_disarm(n, op);
+  uint64_t due = gs->idle_ns + n->config.marker_idle_ns;
+  if (gs->stopped || !wal_needs_marker(gs->wal)) {
+    return;
+  }
+  if (node_now(n) < due) {
+    op_arm(n, gs->marker, due);
+  } else {
+    wal_append_marker(gs->wal);
+    storage_pump(gs);
+  }
+}
+
 /* Schedules a marker for when the log has been idle for a while (wal_append_marker). */
 static void consider_marker(struct groups *gs)
 {
@@ -453,12 +479,12 @@ static void consider_marker(struct groups *gs)
   if (n->config.marker_idle_ns == 0 || !wal_needs_marker(gs->wal)) {
     return;
   }
-  if (gs->seal == NULL) {
-    gs->seal = op_new(n, OP_GROUPS_MARKER, NULL);
+  if (gs->marker == NULL) {
+    gs->marker = op_new(n, marker_due, NULL);
   }
   gs->idle_ns = node_now(n);
-  if (!heap_contains(&gs->seal->timer)) {
-    op_arm(n, gs->seal, gs->idle_ns + n->config.marker_idle_ns);
+  if (!heap_contains(&gs->marker->timer)) {
+    op_arm(n, gs->marker, gs->idle_ns + n->config.marker_idle_ns);
   }
 }
 
@@ -485,27 +511,4 @@ static void on_done(void *arg, int error)
   }
   groups_finish(gs);
   node_stop_if_idle(n);
-}
-
-void storage_append_marker(struct groups *gs)
-{
-  struct node *n = gs->node;
-  uint64_t due = gs->idle_ns + n->config.marker_idle_ns;
-  if (gs->stopped || !wal_needs_marker(gs->wal)) {
-    return;
-  }
-  if (node_now(n) < due) {
-    op_arm(n, gs->seal, due);
-  } else {
-    wal_append_marker(gs->wal);
-    storage_pump(gs);
-  }
-}
-
-void storage_retry(struct groups *gs)
-{
-  if (!gs->stopped) {
-    wal_retry(gs->wal);
-    storage_pump(gs);
-  }
 }

@@ -22,7 +22,7 @@ static enum node_init_result on_init(void *self)
 
 static void arm(struct world *w, const char *letter, uint64_t deadline_ns)
 {
-  op_arm(w->node, op_new(w->node, OP_TIMER, (void *)letter), deadline_ns);
+  op_arm(w->node, op_new(w->node, op_expire, (void *)letter), deadline_ns);
 }
 
 static void on_complete(void *self, uint64_t token, void *tag, int status, const struct node_message *reply)
