@@ -55,7 +55,8 @@ static inline void *list_item(const struct list *list, struct list *link, size_t
 #define list_first(type, list, member) ((type *)list_item(list, (list)->next, offsetof(type, member)))
 #define list_last(type, list, member)  ((type *)list_item(list, (list)->prev, offsetof(type, member)))
 
-/* The item behind another one; NULL at the end. */
+/* The item behind and before another one; NULL at the end. */
+#define list_prev(type, list, item, member) ((type *)list_item(list, (item)->member.prev, offsetof(type, member)))
 #define list_next(type, list, item, member) ((type *)list_item(list, (item)->member.next, offsetof(type, member)))
 
 /* A loop over all items. Its body may remove and free the current one, but no other. */

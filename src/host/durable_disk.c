@@ -32,7 +32,6 @@ struct job {
   struct worker_job base; /* first */
   struct durable_disk *disk;
   struct worker_thread *worker; /* the thread that runs it */
-  struct job *next;             /* in disk->asked */
   enum job_kind kind;
   unsigned file;
   uint64_t offset;
@@ -53,8 +52,7 @@ struct durable_disk {
   struct worker_thread writer;
   struct worker_thread preparer;
   bool preparing;
-  struct job *asked; /* jobs that wait for durable_disk_submit() */
-  struct job **asked_last;
+  struct list asked;          /* jobs that wait for durable_disk_submit() */
   uint64_t preallocated_size; /* 0 = there is no spare */
   bool cramped;               /* there was no space for a spare; this has been logged */
   bool used;                  /* the file USED exists; the writer's, once it runs */
@@ -256,19 +254,14 @@ static void submit(struct durable_disk *s, struct worker_thread *w, const struct
   j->base = (struct worker_job){.run = run, .done = done};
   j->disk = s;
   j->worker = w;
-  *s->asked_last = j;
-  s->asked_last = &j->next;
+  list_add(&s->asked, &j->base.link);
 }
 
 void durable_disk_submit(struct durable_disk *s)
 {
-  struct job *j = s->asked;
-  s->asked = NULL;
-  s->asked_last = &s->asked;
-  while (j != NULL) {
-    struct job *next = j->next;
+  list_each (struct job, j, &s->asked, base.link) {
+    list_remove(&j->base.link);
     worker_thread_submit(j->worker, &j->base);
-    j = next;
   }
 }
 
@@ -364,7 +357,7 @@ struct durable_disk *durable_disk_new(uv_loop_t *loop, struct host_log *log, con
   struct durable_disk *s = memory_must(calloc(1, sizeof *s));
   s->config = *config;
   s->log = log;
-  s->asked_last = &s->asked;
+  list_init(&s->asked);
   int code = segment_dir_open(&s->segments, config->dir);
   if (code != 0) {
     host_log_printf(log, LOG_ERROR, "%s cannot be listed: %s", config->path, strerror(code));

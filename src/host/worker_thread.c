@@ -4,31 +4,6 @@
 
 #include <signal.h>
 
-static void push(struct worker_queue *q, struct worker_job *job)
-{
-  job->next = NULL;
-  *q->last = job;
-  q->last = &job->next;
-}
-
-static struct worker_job *take_all(struct worker_queue *q)
-{
-  struct worker_job *first = q->first;
-  q->first = NULL;
-  q->last = &q->first;
-  return first;
-}
-
-static struct worker_job *take_one(struct worker_queue *q)
-{
-  struct worker_job *job = q->first;
-  if (job != NULL) {
-    q->first = job->next;
-    q->last = q->first == NULL ? &q->first : q->last;
-  }
-  return job;
-}
-
 /* Signals must reach the loop's thread. */
 static void block_signals(void)
 {
@@ -44,14 +19,15 @@ static void work(void *arg)
   for (;;) {
     uv_sem_wait(&w->wanted);
     uv_mutex_lock(&w->mutex);
-    struct worker_job *job = take_one(&w->asked);
+    struct worker_job *job = list_first(struct worker_job, &w->asked, link);
+    list_remove(w->asked.next);
     uv_mutex_unlock(&w->mutex);
     if (job == NULL) {
       return;
     }
     job->run(job);
     uv_mutex_lock(&w->mutex);
-    push(&w->over, job);
+    list_add(&w->over, &job->link);
     uv_mutex_unlock(&w->mutex);
     uv_async_send(&w->async);
   }
@@ -60,24 +36,24 @@ static void work(void *arg)
 static void on_async(uv_async_t *async)
 {
   struct worker_thread *w = async->data;
+  struct list over;
   uv_mutex_lock(&w->mutex);
-  struct worker_job *job = take_all(&w->over);
+  list_add(&w->over, &over); /* takes over all jobs, as their new head */
+  list_remove(&w->over);
   uv_mutex_unlock(&w->mutex);
-  if (job != NULL && w->before != NULL) {
+  if (!list_is_empty(&over) && w->before != NULL) {
     w->before(w->arg);
   }
-  while (job != NULL) {
-    struct worker_job *next = job->next;
+  list_each (struct worker_job, job, &over, link) {
     job->done(job);
-    job = next;
   }
 }
 
 int worker_thread_start(struct worker_thread *w, uv_loop_t *loop, void (*before)(void *arg), void *arg)
 {
   *w = (struct worker_thread){.before = before, .arg = arg};
-  take_all(&w->asked);
-  take_all(&w->over);
+  list_init(&w->asked);
+  list_init(&w->over);
   int error = uv_mutex_init(&w->mutex);
   if (error != 0) {
     return error;
@@ -107,7 +83,7 @@ no_sem:
 void worker_thread_submit(struct worker_thread *w, struct worker_job *job)
 {
   uv_mutex_lock(&w->mutex);
-  push(&w->asked, job);
+  list_add(&w->asked, &job->link);
   uv_mutex_unlock(&w->mutex);
   uv_sem_post(&w->wanted);
 }
@@ -116,10 +92,8 @@ void worker_thread_stop(struct worker_thread *w, void (*drop)(struct worker_job 
 {
   uv_sem_post(&w->wanted); /* one more than there are jobs: the thread finds the queue empty, and ends */
   uv_thread_join(&w->thread);
-  for (struct worker_job *job = take_all(&w->over); job != NULL;) {
-    struct worker_job *next = job->next;
+  list_each (struct worker_job, job, &w->over, link) {
     drop(job);
-    job = next;
   }
   uv_sem_destroy(&w->wanted);
   uv_mutex_destroy(&w->mutex);

@@ -6,24 +6,20 @@
 
 #include <uv.h>
 
+#include "base/list.h"
+
 struct worker_job {
   void (*run)(struct worker_job *job);
   void (*done)(struct worker_job *job); /* may free the job, and submit others */
-  struct worker_job *next;              /* used by the thread */
-};
-
-/* A queue of jobs. */
-struct worker_queue {
-  struct worker_job *first;
-  struct worker_job **last;
+  struct list link;                     /* used by the thread once the job is submitted */
 };
 
 struct worker_thread {
   uv_thread_t thread;
   uv_mutex_t mutex; /* guards both queues */
   uv_sem_t wanted;  /* posted once per job, and once more to stop the thread */
-  struct worker_queue asked;
-  struct worker_queue over;
+  struct list asked;
+  struct list over;
   uv_async_t async;
   void (*before)(void *arg); /* called before a batch of done(); NULL = nothing */
   void *arg;

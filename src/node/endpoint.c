@@ -11,12 +11,6 @@
 #define TABLE_MIN   16
 #define BLOCK_BYTES 1000 /* with the headers of the block and of malloc, just below 1 KiB */
 
-/* The endpoint of a client lies behind these. */
-struct endpoint_links {
-  struct endpoint_links *newer;
-  struct endpoint_links *older;
-};
-
 struct endpoint_block {
   struct endpoint_block *next;
   size_t used;
@@ -107,8 +101,7 @@ static struct endpoint *add(struct endpoints *p, struct slice name, enum endpoin
   bool single = kind == ENDPOINT_CLIENT;
   size_t size = offsetof(struct endpoint, name) + name.len;
   size = size < sizeof(struct endpoint) ? sizeof(struct endpoint) : size;
-  struct endpoint *endpoint =
-      single ? (void *)((struct endpoint_links *)memory_must(malloc(sizeof(struct endpoint_links) + size)) + 1) : block_alloc(p, size);
+  struct endpoint *endpoint = single ? (void *)((struct list *)memory_must(malloc(sizeof(struct list) + size)) + 1) : block_alloc(p, size);
   *endpoint = (struct endpoint){.hash = hash_of(name), .kind = (uint8_t)kind, .single = single, .name_len = (uint8_t)name.len};
   memcpy(endpoint->name, name.ptr, name.len);
   insert(p, endpoint);
@@ -117,40 +110,36 @@ static struct endpoint *add(struct endpoints *p, struct slice name, enum endpoin
 
 /* ---- clients ---- */
 
-static struct endpoint_links *links_of(struct endpoint *endpoint)
+static struct list *links_of(struct endpoint *endpoint)
 {
   assert(endpoint->single);
-  return (struct endpoint_links *)(void *)endpoint - 1;
+  return (struct list *)(void *)endpoint - 1;
 }
 
-static struct endpoint *endpoint_of(struct endpoint_links *links)
+static struct endpoint *endpoint_of(struct list *links)
 {
   return (void *)(links + 1);
 }
 
-static void unlink_client(struct endpoints *p, struct endpoint_links *links)
+static void unlink_client(struct endpoints *p, struct list *links)
 {
-  *(links->newer != NULL ? &links->newer->older : &p->newest) = links->older;
-  *(links->older != NULL ? &links->older->newer : &p->oldest) = links->newer;
+  list_remove(links);
   p->client_count--;
 }
 
-static void link_newest(struct endpoints *p, struct endpoint_links *links)
+static void link_newest(struct endpoints *p, struct list *links)
 {
-  links->newer = NULL;
-  links->older = p->newest;
-  *(p->newest != NULL ? &p->newest->newer : &p->oldest) = links;
-  p->newest = links;
+  list_add(&p->clients, links);
   p->client_count++;
 }
 
 static void forget_oldest(struct endpoints *p)
 {
-  struct endpoint_links *links = p->oldest;
-  while (links != NULL && endpoint_of(links)->refs > 0) {
-    links = links->newer;
+  struct list *links = p->clients.next;
+  while (links != &p->clients && endpoint_of(links)->refs > 0) {
+    links = links->next;
   }
-  if (links != NULL) {
+  if (links != &p->clients) {
     unlink_client(p, links);
     take_out(p, endpoint_of(links));
     free(links);
@@ -162,6 +151,7 @@ static void forget_oldest(struct endpoints *p)
 void endpoints_init(struct endpoints *p, size_t clients_max)
 {
   *p = (struct endpoints){.clients_max = clients_max};
+  list_init(&p->clients);
   add(p, SLICE("lin-kv"), ENDPOINT_SERVICE);
   add(p, SLICE("seq-kv"), ENDPOINT_SERVICE);
   add(p, SLICE("lww-kv"), ENDPOINT_SERVICE);
@@ -237,7 +227,7 @@ struct endpoint *endpoints_note_sender(struct endpoints *p, struct slice name)
     }
     endpoint = add(p, name, ENDPOINT_CLIENT);
     link_newest(p, links_of(endpoint));
-  } else if (endpoint->kind == ENDPOINT_CLIENT && p->newest != links_of(endpoint)) {
+  } else if (endpoint->kind == ENDPOINT_CLIENT && p->clients.prev != links_of(endpoint)) {
     unlink_client(p, links_of(endpoint));
     link_newest(p, links_of(endpoint));
   }

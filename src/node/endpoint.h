@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/list.h"
 #include "base/slice.h"
 #include "node/dedup_window.h"
 
@@ -31,7 +32,6 @@ struct endpoint {
   char name[];
 };
 
-struct endpoint_links; /* a client's position in the list ordered by last message */
 struct endpoint_block; /* memory of members and services */
 
 struct endpoints {
@@ -42,8 +42,7 @@ struct endpoints {
   struct endpoint **members; /* in the order of init's node_ids */
   size_t member_count;
   size_t member_cap;
-  struct endpoint_links *newest;
-  struct endpoint_links *oldest;
+  struct list clients; /* ordered by last message, oldest first */
   size_t client_count;
   size_t clients_max;
 };

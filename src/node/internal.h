@@ -42,7 +42,7 @@ struct op {
 
 /* A line held since init. */
 struct held {
-  struct held *next;
+  struct list link;
   struct endpoint *to; /* holds a reference */
   struct op *rpc;      /* the operation that waits for its reply, or NULL */
   uint64_t token;      /* token of `rpc`, to detect that it was cancelled */
@@ -52,7 +52,7 @@ struct held {
 
 /* A request that waits for on_init. */
 struct deferred_request {
-  struct deferred_request *next;
+  struct list link;
   uint64_t arrival_ns;
   size_t len;
   char line[]; /* followed by a newline */
@@ -94,14 +94,12 @@ struct node {
 
   /* lines held since init */
   bool holding;
-  struct held *held_first;
-  struct held **held_last;
+  struct list held;
   size_t held_bytes;
 
   /* requests that wait for on_init */
   bool ready;
-  struct deferred_request *waiting_first;
-  struct deferred_request **waiting_last;
+  struct list waiting;
   size_t waiting_count;
   size_t waiting_bytes;
 

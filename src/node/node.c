@@ -29,8 +29,8 @@ struct node *node_new(const struct node_config *config, const struct node_env *e
   heap_init(&n->timers);
   map_init(&n->ops);
   n->wake_asked_ns = UINT64_MAX;
-  n->held_last = &n->held_first;
-  n->waiting_last = &n->waiting_first;
+  list_init(&n->held);
+  list_init(&n->waiting);
   /* Message ids begin at a random number, so that a late reply to an earlier process does not match, and above the ids that scripts
    * choose by counting from 1. */
   n->first_rpc_id = (UINT64_C(1) << 30) + n->env.random(n->env.self) % (UINT64_C(1) << 30);

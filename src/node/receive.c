@@ -284,8 +284,7 @@ static void defer_request(struct node *n, struct slice line, const struct node_m
   *w = (struct deferred_request){.arrival_ns = message->arrival_ns, .len = line.len};
   memcpy(w->line, line.ptr, line.len);
   w->line[line.len] = '\n';
-  *n->waiting_last = w;
-  n->waiting_last = &w->next;
+  list_add(&n->waiting, &w->link);
   n->waiting_count++;
   n->waiting_bytes += line.len;
 }
@@ -517,19 +516,13 @@ void node_receive_scanned(struct node *n, struct slice line, const struct json_e
 static void replay_due(struct node *n, struct op *op)
 {
   op_free(n, op);
-  struct deferred_request *w = n->waiting_first;
-  n->waiting_first = NULL;
-  n->waiting_last = &n->waiting_first;
-  n->waiting_count = 0;
-  n->waiting_bytes = 0;
-  while (w != NULL) {
-    struct deferred_request *next = w->next;
+  n->waiting_count = 0; /* or each request would be deferred again */
+  list_each (struct deferred_request, w, &n->waiting, link) {
     if (n->state != NODE_STOPPED) {
       receive(n, slice_of(w->line, w->len), w->arrival_ns);
     }
-    free(w);
-    w = next;
   }
+  receive_forget_waiting(n);
 }
 
 void node_ready(struct node *n)
@@ -548,7 +541,7 @@ void node_ready(struct node *n)
 
 void receive_refuse_waiting(struct node *n)
 {
-  for (struct deferred_request *w = n->waiting_first; w != NULL; w = w->next) {
+  list_each (struct deferred_request, w, &n->waiting, link) {
     struct json_envelope e;
     struct json_error error;
     if (json_envelope_scan(slice_of(w->line, w->len), &n->scratch, &e, &error) == 0) {
@@ -564,12 +557,10 @@ void receive_refuse_waiting(struct node *n)
 
 void receive_forget_waiting(struct node *n)
 {
-  while (n->waiting_first != NULL) {
-    struct deferred_request *w = n->waiting_first;
-    n->waiting_first = w->next;
+  list_each (struct deferred_request, w, &n->waiting, link) {
     free(w);
   }
-  n->waiting_last = &n->waiting_first;
+  list_init(&n->waiting);
   n->waiting_count = 0;
   n->waiting_bytes = 0;
 }

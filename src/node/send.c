@@ -67,8 +67,7 @@ static void hold(struct node *n, struct endpoint *to, struct op *rpc)
   *h = (struct held){.to = to, .rpc = rpc, .token = rpc == NULL ? 0 : rpc->token, .len = n->line.len};
   memcpy(h->line, n->line.data, n->line.len);
   to->refs++;
-  *n->held_last = h;
-  n->held_last = &h->next;
+  list_add(&n->held, &h->link);
   n->held_bytes += h->len;
 }
 
@@ -115,18 +114,15 @@ uint64_t node_line_rpc(struct node *n, uint64_t timeout_ns, void *tag)
 
 void send_release(struct node *n, const struct endpoint *only)
 {
-  struct held **at = &n->held_first;
   uint64_t now = n->env.now(n->env.self);
   if (only == NULL) {
     n->holding = false;
   }
-  while (*at != NULL) {
-    struct held *h = *at;
+  list_each (struct held, h, &n->held, link) {
     if (only != NULL && h->to != only) {
-      at = &h->next;
       continue;
     }
-    *at = h->next;
+    list_remove(&h->link);
     n->held_bytes -= h->len;
     bool wanted = h->rpc == NULL || map_get(&n->ops, h->token) == h->rpc;
     if (wanted && h->rpc != NULL) {
@@ -138,17 +134,14 @@ void send_release(struct node *n, const struct endpoint *only)
     h->to->refs--;
     free(h);
   }
-  n->held_last = at;
 }
 
 void send_forget_held(struct node *n)
 {
-  while (n->held_first != NULL) {
-    struct held *h = n->held_first;
-    n->held_first = h->next;
+  list_each (struct held, h, &n->held, link) {
     free(h);
   }
-  n->held_last = &n->held_first;
+  list_init(&n->held);
   n->held_bytes = 0;
 }
 

@@ -12,19 +12,10 @@
 
 /* ---- requests of this node ---- */
 
-static void unlink_admin_request(struct admin_request *a)
-{
-  assert(implies(a->group->requests == a, a->prev == NULL));
-  *(a->prev != NULL ? &a->prev->next : &a->group->requests) = a->next;
-  if (a->next != NULL) {
-    a->next->prev = a->prev;
-  }
-}
-
 static void admin_request_free(void *subject)
 {
   struct admin_request *a = subject;
-  unlink_admin_request(a);
+  list_remove(&a->link);
   free(a);
 }
 
@@ -68,11 +59,7 @@ static struct admin_request *new_admin_request(struct node_group *g, enum admin_
   }
   a->number = g->admin_request_numbers++;
   a->since = UINT64_MAX;
-  a->next = g->requests;
-  if (g->requests != NULL) {
-    g->requests->prev = a;
-  }
-  g->requests = a;
+  list_add(g->requests.next, &a->link);
   op->subject = a;
   op->forget = admin_request_free;
   op_arm_after(n, op, timeout_ns);
@@ -205,7 +192,7 @@ static void answer(struct node_group *g, uint64_t to, uint64_t ask, int error)
 static int add_pending_reply(struct node_group *g, const struct admin_reply *reply)
 {
   int error = reply->context == 0 ? ERROR_TIMEOUT : ERROR_NO_QUORUM;
-  for (struct admin_reply *q = g->replies; q != NULL; q = q->next) {
+  list_each (struct admin_reply, q, &g->replies, link) {
     if (q->from == reply->from && q->request == reply->request) { /* it is asked again */
       return error;
     }
@@ -215,8 +202,7 @@ static int add_pending_reply(struct node_group *g, const struct admin_reply *rep
   }
   struct admin_reply *q = memory_must(malloc(sizeof *q));
   *q = *reply;
-  q->next = g->replies;
-  g->replies = q;
+  list_add(g->replies.next, &q->link);
   g->admin_reply_count++;
   if (q->context != 0) {
     group_step(g, &(struct raft_event){.type = RAFT_EVENT_READ, .context = q->context}, NULL);
@@ -274,7 +260,7 @@ void leader_transfer(struct node_group *g, uint64_t from, uint64_t ask, uint64_t
 
 void admin_replies_confirm(struct node_group *g, uint64_t through)
 {
-  for (struct admin_reply *q = g->replies; q != NULL; q = q->next) {
+  list_each (struct admin_reply, q, &g->replies, link) {
     q->confirmed |= q->context != 0 && q->context <= through;
   }
 }
@@ -301,18 +287,16 @@ static int outcome_of(const struct node_group *g, const struct admin_reply *q, c
 void admin_replies_finish(struct node_group *g)
 {
   struct raft_status status;
-  if (g->replies == NULL || g->groups->stopped) {
+  if (list_is_empty(&g->replies) || g->groups->stopped) {
     return;
   }
   raft_status(g->raft, &status);
-  for (struct admin_reply **at = &g->replies; *at != NULL;) {
-    struct admin_reply *q = *at;
+  list_each (struct admin_reply, q, &g->replies, link) {
     int error = outcome_of(g, q, &status);
     if (error == ERROR_TIMEOUT) {
-      at = &q->next;
       continue;
     }
-    *at = q->next;
+    list_remove(&q->link);
     g->admin_reply_count--;
     answer(g, q->from, q->request, error);
     free(q);
@@ -376,8 +360,7 @@ static void ask_turn_of(struct admin_request *a, uint64_t now)
 
 void admin_requests_turn(struct node_group *g, uint64_t now)
 {
-  for (struct admin_request *a = g->requests, *next; a != NULL; a = next) {
-    next = a->next;
+  list_each (struct admin_request, a, &g->requests, link) {
     ask_turn_of(a, now);
   }
 }
@@ -385,7 +368,7 @@ void admin_requests_turn(struct node_group *g, uint64_t now)
 uint64_t admin_requests_later(const struct node_group *g)
 {
   uint64_t at = UINT64_MAX;
-  for (const struct admin_request *a = g->requests; a != NULL; a = a->next) {
+  list_each (struct admin_request, a, &g->requests, link) {
     at = a->next_ns > 0 && a->next_ns < at ? a->next_ns : at;
   }
   return at;
@@ -393,7 +376,7 @@ uint64_t admin_requests_later(const struct node_group *g)
 
 void admin_request_replied(struct node_group *g, uint64_t number, int error, uint64_t at)
 {
-  for (struct admin_request *a = g->requests; a != NULL; a = a->next) {
+  list_each (struct admin_request, a, &g->requests, link) {
     if (a->number != number) {
       continue;
     }
@@ -414,19 +397,17 @@ void admin_request_replied(struct node_group *g, uint64_t number, int error, uin
 
 void admin_requests_stop(struct node_group *g)
 {
-  while (g->requests != NULL) {
-    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): what is freed leaves the list
-    finish_admin_request(g->requests, g->requests->sent ? ERROR_TIMEOUT : ERROR_STOPPED);
+  list_each (struct admin_request, a, &g->requests, link) {
+    finish_admin_request(a, a->sent ? ERROR_TIMEOUT : ERROR_STOPPED);
   }
 }
 
 void admin_requests_free(struct node_group *g)
 {
-  while (g->requests != NULL) {
-    admin_request_free(g->requests); // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
+  list_each (struct admin_request, a, &g->requests, link) {
+    free(a);
   }
-  for (struct admin_reply *q = g->replies, *next; q != NULL; q = next) {
-    next = q->next;
+  list_each (struct admin_reply, q, &g->replies, link) {
     free(q);
   }
 }

@@ -241,8 +241,7 @@ static bool keep_forwarded(struct node_group *g, uint64_t from, uint64_t attempt
   *forwarded = (struct forwarded_proposal){.from = from, .attempt = attempt, .command = *c};
   memcpy(forwarded->bytes, gs->scratch.data, gs->scratch.len);
   *(c->kind == WIRE_OPEN ? &forwarded->command.node : &forwarded->command.command) = slice_of(forwarded->bytes, gs->scratch.len);
-  *g->forwarded_last = forwarded;
-  g->forwarded_last = &forwarded->next;
+  list_add(&g->forwarded, &forwarded->link);
   set_pending(g, c, true);
   group_schedule(g);
   return true;
@@ -286,12 +285,9 @@ void leader_receive_proposal(struct node_group *g, uint64_t from, uint64_t attem
 
 static struct forwarded_proposal *take_forwarded(struct node_group *g)
 {
-  struct forwarded_proposal *forwarded = g->forwarded;
+  struct forwarded_proposal *forwarded = list_first(struct forwarded_proposal, &g->forwarded, link);
   if (forwarded != NULL) {
-    g->forwarded = forwarded->next;
-    if (g->forwarded == NULL) {
-      g->forwarded_last = &g->forwarded;
-    }
+    list_remove(&forwarded->link);
   }
   return forwarded;
 }
@@ -305,8 +301,8 @@ static void refuse_forwarded(struct node_group *g, struct forwarded_proposal *fo
 
 void leader_refuse_all(struct node_group *g, int error)
 {
-  struct forwarded_proposal *forwarded;
-  while ((forwarded = take_forwarded(g)) != NULL) {
+  list_each (struct forwarded_proposal, forwarded, &g->forwarded, link) {
+    list_remove(&forwarded->link);
     refuse_forwarded(g, forwarded, error);
   }
 }
@@ -419,8 +415,7 @@ void leader_opened(struct node_group *g, const struct wire_command *c, uint64_t 
 
 void leader_free(struct node_group *g)
 {
-  struct forwarded_proposal *forwarded;
-  while ((forwarded = take_forwarded(g)) != NULL) {
+  list_each (struct forwarded_proposal, forwarded, &g->forwarded, link) {
     free(forwarded);
   }
   forget_origins(g);

@@ -15,54 +15,44 @@
 
 /* ---- queues ---- */
 
-static void put_last(struct proposals *q, struct proposal *p)
+static struct proposal *first(const struct proposals *q)
 {
-  assert(p->queue == NULL);
-  p->queue = q;
-  p->prev = q->last;
-  p->next = NULL;
-  *(q->last != NULL ? &q->last->next : &q->first) = p;
-  q->last = p;
-  q->count++;
+  return list_first(struct proposal, &q->items, link);
 }
 
 static void put_before(struct proposals *q, struct proposal *next, struct proposal *p)
 {
-  if (next == NULL) {
-    put_last(q, p);
-    return;
-  }
   assert(p->queue == NULL);
   p->queue = q;
-  p->prev = next->prev;
-  p->next = next;
-  *(next->prev != NULL ? &next->prev->next : &q->first) = p;
-  next->prev = p;
+  list_add(next != NULL ? &next->link : &q->items, &p->link);
   q->count++;
+}
+
+static void put_last(struct proposals *q, struct proposal *p)
+{
+  put_before(q, NULL, p);
 }
 
 static void take_out(struct proposal *p)
 {
-  struct proposals *q = p->queue;
-  if (q == NULL) {
-    return;
+  if (p->queue != NULL) {
+    list_remove(&p->link);
+    p->queue->count--;
+    p->queue = NULL;
   }
-  assert(implies(q->first == p, p->prev == NULL) && implies(q->last == p, p->next == NULL));
-  *(p->prev != NULL ? &p->prev->next : &q->first) = p->next;
-  *(p->next != NULL ? &p->next->prev : &q->last) = p->prev;
-  q->count--;
-  p->queue = NULL;
 }
 
 /* Inserts into the ready queue by sequence; usually at its end. */
 static void make_ready(struct node_group *g, struct proposal *p)
 {
   take_out(p);
-  struct proposal *after = g->ready.last;
-  while (after != NULL && after->sequence > p->sequence) {
-    after = after->prev;
+  struct proposal *next = NULL;
+  struct proposal *prev = list_last(struct proposal, &g->ready.items, link);
+  while (prev != NULL && prev->sequence > p->sequence) {
+    next = prev;
+    prev = list_prev(struct proposal, &g->ready.items, prev, link);
   }
-  put_before(&g->ready, after == NULL ? g->ready.first : after->next, p);
+  put_before(&g->ready, next, p);
 }
 
 /* ---- the window ---- */
@@ -200,7 +190,7 @@ static void open_session(struct node_group *g)
   g->session.nonce = RANDOM_BITS(node_random(n));
   g->opening = memory_zeroed(1, sizeof *g->opening);
   g->opening->group = g;
-  put_before(&g->ready, g->ready.first, g->opening);
+  put_before(&g->ready, first(&g->ready), g->opening);
 }
 
 void proposals_opened(struct node_group *g, uint64_t session, uint64_t nonce)
@@ -225,7 +215,7 @@ void proposals_opened(struct node_group *g, uint64_t session, uint64_t nonce)
 static void lose_session(struct node_group *g)
 {
   struct group_session *s = &g->session;
-  struct proposal *front = g->waiting.first;
+  struct proposal *front = first(&g->waiting);
   node_log(g->groups->node, LOG_INFO, "raft %.*s: session %llu of this node has ended", (int)g->name.len, g->name.data,
            (unsigned long long)s->id);
   s->id = 0;
@@ -293,9 +283,9 @@ static bool is_final(const struct proposal *p)
 /* Without space the session cannot be opened, so the proposals that wait for it are refused, too. */
 static void refuse_waiting(struct node_group *g, int error)
 {
-  while (g->waiting.first != NULL) {
-    g->waiting.first->refusal = error; // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
-    finish(g->waiting.first, final_error(g->waiting.first, error), 0, NULL);
+  list_each (struct proposal, p, &g->waiting.items, link) {
+    p->refusal = error;
+    finish(p, final_error(p, error), 0, NULL);
   }
 }
 
@@ -340,7 +330,7 @@ static void resend_all(struct node_group *g)
 {
   if (g->opening != NULL) {
     take_out(g->opening);
-    put_before(&g->ready, g->ready.first, g->opening);
+    put_before(&g->ready, first(&g->ready), g->opening);
   }
   for (uint64_t s = g->session.lowest; g->session.id != 0 && s < g->session.next; s++) {
     struct proposal *p = *place(g, s);
@@ -361,7 +351,7 @@ static void fill_window(struct node_group *g)
     return;
   }
   while (g->waiting.count > 0 && s->next - s->lowest < NODE_PROPOSALS_IN_FLIGHT) {
-    struct proposal *p = g->waiting.first;
+    struct proposal *p = first(&g->waiting);
     take_out(p);
     p->sequence = s->next++;
     *place(g, p->sequence) = p;
@@ -407,7 +397,7 @@ static void mark_in_flight(struct node_group *g, struct proposal *p, struct lead
 static void forward(struct node_group *g, struct leader_hint to, uint64_t now)
 {
   struct wire_command c;
-  struct proposal *p = g->ready.first;
+  struct proposal *p = first(&g->ready);
   struct buf *line = group_line(g, to.id, "raft_propose");
   if (line == NULL) {
     back_off(g, p, now);
@@ -429,7 +419,7 @@ static void forward(struct node_group *g, struct leader_hint to, uint64_t now)
   }
   mark_in_flight(g, p, to, now);
   const char *before = ",\"more\":[";
-  while (c.kind == WIRE_PROPOSAL && to.term != 0 && (p = g->ready.first) != NULL && p->sequence == ++c.sequence &&
+  while (c.kind == WIRE_PROPOSAL && to.term != 0 && (p = first(&g->ready)) != NULL && p->sequence == ++c.sequence &&
          line->len + p->len < LINE_BYTES) {
     buf_append_str(line, before);
     buf_append(line, p->command, p->len);
@@ -444,8 +434,8 @@ static void forward(struct node_group *g, struct leader_hint to, uint64_t now)
 static void resend_timed_out(struct node_group *g, uint64_t now)
 {
   bool silent = false;
-  while (g->in_flight.first != NULL && g->in_flight.first->at_ns + g->config.election_timeout_ns <= now) {
-    make_ready(g, g->in_flight.first);
+  while (first(&g->in_flight) != NULL && first(&g->in_flight)->at_ns + g->config.election_timeout_ns <= now) {
+    make_ready(g, first(&g->in_flight));
     silent = true;
   }
   if (silent) {
@@ -455,8 +445,8 @@ static void resend_timed_out(struct node_group *g, uint64_t now)
 
 void proposals_turn(struct node_group *g, uint64_t now)
 {
-  while (g->paused.first != NULL && g->paused.first->at_ns <= now) {
-    make_ready(g, g->paused.first);
+  while (first(&g->paused) != NULL && first(&g->paused)->at_ns <= now) {
+    make_ready(g, first(&g->paused));
   }
   fill_window(g);
   if (group_find_leader(g).id != 0) {
@@ -481,7 +471,7 @@ void proposals_turn(struct node_group *g, uint64_t now)
 
 struct proposal *proposals_take(struct node_group *g)
 {
-  struct proposal *p = g->ready.first;
+  struct proposal *p = first(&g->ready);
   if (p != NULL) {
     take_out(p);
   }
@@ -501,11 +491,11 @@ void proposal_not_appended(struct proposal *p, int error, uint64_t now)
 uint64_t proposals_later(const struct node_group *g)
 {
   uint64_t at = UINT64_MAX;
-  if (g->paused.first != NULL) {
-    at = g->paused.first->at_ns;
+  if (first(&g->paused) != NULL) {
+    at = first(&g->paused)->at_ns;
   }
-  if (g->in_flight.first != NULL && group_find_leader(g).id != 0) {
-    uint64_t silent = g->in_flight.first->at_ns + g->config.election_timeout_ns;
+  if (first(&g->in_flight) != NULL && group_find_leader(g).id != 0) {
+    uint64_t silent = first(&g->in_flight)->at_ns + g->config.election_timeout_ns;
     at = silent < at ? silent : at;
   }
   return at;
@@ -521,9 +511,8 @@ void proposals_stop(struct node_group *g)
       finish(p, final_error(p, ERROR_STOPPED), 0, NULL);
     }
   }
-  while (g->waiting.first != NULL) {
-    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): what is freed leaves the queue
-    finish(g->waiting.first, final_error(g->waiting.first, ERROR_STOPPED), 0, NULL);
+  list_each (struct proposal, p, &g->waiting.items, link) {
+    finish(p, final_error(p, ERROR_STOPPED), 0, NULL);
   }
 }
 
@@ -533,10 +522,7 @@ void proposals_free(struct node_group *g)
     free(g->session.ring[i]);
   }
   free(g->session.ring);
-  while (g->waiting.first != NULL) {
-    struct proposal *p = g->waiting.first;
-    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): what is freed leaves the queue
-    take_out(p);
+  list_each (struct proposal, p, &g->waiting.items, link) {
     free(p);
   }
   free(g->opening);

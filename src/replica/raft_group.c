@@ -146,7 +146,14 @@ struct node_group *node_group_open(struct node *n, const struct node_group_confi
   g->first = first;
   g->all_members = all_members;
   g->sessions = sessions_new();
-  g->forwarded_last = &g->forwarded;
+  list_init(&g->waiting.items);
+  list_init(&g->ready.items);
+  list_init(&g->in_flight.items);
+  list_init(&g->paused.items);
+  list_init(&g->forwarded);
+  list_init(&g->reads);
+  list_init(&g->requests);
+  list_init(&g->replies);
   g->grow_more = 1;
   map_init(&g->origins);
   gs->list = memory_grow(gs->list, &gs->cap, gs->count + 1, sizeof(struct node_group *));

@@ -25,6 +25,7 @@
 #ifndef VORTEX_REPLICA_RAFT_INTERNAL_H
 #define VORTEX_REPLICA_RAFT_INTERNAL_H
 
+#include "base/list.h"
 #include "base/memory.h"
 #include "base/mix.h"
 #include "node/dedup_window.h"
@@ -47,8 +48,7 @@ struct proposals;
 
 /* A proposal of this node, or the opening of its session. */
 struct proposal {
-  struct proposal *prev;
-  struct proposal *next;
+  struct list link;
   struct proposals *queue; /* current queue; NULL = none */
   struct node_group *group;
   struct op *op;     /* the service's operation; NULL: opening of the session */
@@ -65,8 +65,7 @@ struct proposal {
 };
 
 struct proposals {
-  struct proposal *first;
-  struct proposal *last;
+  struct list items;
   size_t count;
 };
 
@@ -88,7 +87,7 @@ struct leader_hint {
 /* ---- proposals of other nodes, at a leader ---- */
 
 struct forwarded_proposal {
-  struct forwarded_proposal *next;
+  struct list link;
   uint64_t from;
   uint64_t attempt;
   struct wire_command command; /* its slices point into `bytes` */
@@ -109,8 +108,7 @@ struct origin {
 /* ---- reads and admin requests of this node ---- */
 
 struct read {
-  struct read *prev;
-  struct read *next;
+  struct list link;
   struct node_group *group;
   struct op *op;
   uint64_t context; /* 0 = not passed to the core yet */
@@ -123,8 +121,7 @@ enum admin_request_kind {
 };
 
 struct admin_request {
-  struct admin_request *prev;
-  struct admin_request *next;
+  struct list link;
   struct node_group *group;
   struct op *op;
   enum admin_request_kind kind;
@@ -143,7 +140,7 @@ struct admin_request {
 /* An admin request at the leader, until its result is known: the change is committed, or ReadIndex has confirmed that this leader is
  * current. */
 struct admin_reply {
-  struct admin_reply *next;
+  struct list link;
   uint64_t from;
   uint64_t request;
   uint64_t term;                    /* this leader's term */
@@ -223,17 +220,15 @@ struct node_group {
   size_t proposal_bytes; /* of their commands */
 
   /* proposals of others */
-  struct forwarded_proposal *forwarded;
-  struct forwarded_proposal **forwarded_last;
+  struct list forwarded;
   struct map origins; /* struct origin by session, for the term origins_term */
   uint64_t origins_term;
 
-  struct read *reads; /* ascending contexts, then those without one */
-  struct read *reads_last;
+  struct list reads; /* ascending contexts, then those without one */
   uint64_t context;
-  struct admin_request *requests;
+  struct list requests; /* struct admin_request, newest first */
   uint64_t admin_request_numbers;
-  struct admin_reply *replies;
+  struct list replies; /* struct admin_reply, newest first */
   size_t admin_reply_count;
 
   /* snapshots */

@@ -4,18 +4,10 @@
 
 #include "replica/raft_internal.h"
 
-static void unlink_read(struct read *r)
-{
-  struct node_group *g = r->group;
-  assert(implies(g->reads == r, r->prev == NULL) && implies(g->reads_last == r, r->next == NULL));
-  *(r->prev != NULL ? &r->prev->next : &g->reads) = r->next;
-  *(r->next != NULL ? &r->next->prev : &g->reads_last) = r->prev;
-}
-
 static void read_free(void *subject)
 {
   struct read *r = subject;
-  unlink_read(r);
+  list_remove(&r->link);
   free(r);
 }
 
@@ -44,9 +36,8 @@ uint64_t node_group_read(struct node_group *g, uint64_t timeout_ns, void *tag)
     return token;
   }
   struct read *r = memory_must(malloc(sizeof *r));
-  *r = (struct read){.group = g, .op = op, .prev = g->reads_last, .index = UINT64_MAX};
-  *(g->reads_last != NULL ? &g->reads_last->next : &g->reads) = r;
-  g->reads_last = r;
+  *r = (struct read){.group = g, .op = op, .index = UINT64_MAX};
+  list_add(&g->reads, &r->link);
   op->subject = r;
   op->forget = read_free;
   op_arm_after(n, op, timeout_ns);
@@ -57,29 +48,27 @@ uint64_t node_group_read(struct node_group *g, uint64_t timeout_ns, void *tag)
 /* All reads since the last turn share one context, and so one round of confirmation. */
 void reads_turn(struct node_group *g)
 {
-  struct read *first = g->reads_last;
-  if (first == NULL || first->context != 0) {
-    return;
-  }
-  if (!group_is_member(g)) {
-    while (g->reads_last != NULL && g->reads_last->context == 0) { // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
-      finish_read(g->reads_last, ERROR_UNAVAILABLE);
+  bool any = false;
+  for (struct read *r = list_last(struct read, &g->reads, link), *prev; r != NULL && r->context == 0; r = prev) {
+    prev = list_prev(struct read, &g->reads, r, link);
+    if (any || group_is_member(g)) {
+      r->context = g->context + 1;
+      any = true;
+    } else {
+      finish_read(r, ERROR_UNAVAILABLE);
     }
-    return;
   }
-  uint64_t context = ++g->context;
-  for (; first != NULL && first->context == 0; first = first->prev) {
-    first->context = context;
+  if (any) {
+    group_step(g, &(struct raft_event){.type = RAFT_EVENT_READ, .context = ++g->context}, NULL);
   }
-  group_step(g, &(struct raft_event){.type = RAFT_EVENT_READ, .context = context}, NULL);
 }
 
 void reads_confirm(struct node_group *g, uint64_t through, uint64_t index)
 {
-  if (through == 0) {
-    return;
-  }
-  for (struct read *r = g->reads; r != NULL && r->context != 0 && r->context <= through; r = r->next) {
+  list_each (struct read, r, &g->reads, link) {
+    if (r->context == 0 || r->context > through) {
+      break;
+    }
     if (r->index == UINT64_MAX) {
       r->index = index;
     }
@@ -91,35 +80,39 @@ static void refuse_late(struct node_group *g)
 {
   struct raft_status status;
   raft_status(g->raft, &status);
-  for (struct read *r = g->reads; r != NULL && r->index != UINT64_MAX;) {
-    struct read *next = r->next;
+  list_each (struct read, r, &g->reads, link) {
+    if (r->index == UINT64_MAX) {
+      break;
+    }
     if (r->index > status.last_index) {
       finish_read(r, ERROR_DISK_FULL);
     }
-    r = next;
   }
 }
 
 void reads_finish(struct node_group *g)
 {
-  while (g->reads != NULL && g->reads->index <= g->applied) { // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
-    finish_read(g->reads, 0);
+  list_each (struct read, r, &g->reads, link) {
+    if (r->index > g->applied) {
+      break;
+    }
+    finish_read(r, 0);
   }
-  if (g->reads != NULL && g->raft != NULL && g->groups->full) {
+  if (!list_is_empty(&g->reads) && g->raft != NULL && g->groups->full) {
     refuse_late(g);
   }
 }
 
 void reads_stop(struct node_group *g)
 {
-  while (g->reads != NULL) {
-    finish_read(g->reads, ERROR_STOPPED); // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
+  list_each (struct read, r, &g->reads, link) {
+    finish_read(r, ERROR_STOPPED);
   }
 }
 
 void reads_free(struct node_group *g)
 {
-  while (g->reads != NULL) {
-    read_free(g->reads); // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
+  list_each (struct read, r, &g->reads, link) {
+    free(r);
   }
 }

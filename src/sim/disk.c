@@ -16,9 +16,9 @@ struct sim_disk {
   struct sim *sim;
   struct sim_disk_config config;
   struct sim_disk_faults faults;
-  uint64_t room;      /* bytes available while the disk is full */
-  struct file *files; /* in the order of creation */
-  struct ops held;    /* completed operations that have not been reported yet */
+  uint64_t room;     /* bytes available while the disk is full */
+  struct list files; /* in the order of creation */
+  struct list held;  /* completed operations that have not been reported yet */
   bool holds;
   uint64_t op_count;
   uint64_t failures;
@@ -30,38 +30,32 @@ struct sim_disk {
 
 static struct file *find_file(const struct sim_disk *d, unsigned number)
 {
-  struct file *f = d->files;
-  while (f != NULL && f->number != number) {
-    f = f->next;
+  list_each (struct file, f, &d->files, link) {
+    if (f->number == number) {
+      return f;
+    }
   }
-  return f;
+  return NULL;
 }
 
 static struct file *need_file(struct sim_disk *d, unsigned number)
 {
-  struct file **at = &d->files;
-  for (; *at != NULL; at = &(*at)->next) {
-    if ((*at)->number == number) {
-      return *at;
-    }
+  struct file *f = find_file(d, number);
+  if (f == NULL) {
+    f = memory_must(malloc(sizeof *f));
+    file_init(f, d, number);
+    list_add(&d->files, &f->link);
   }
-  struct file *f = memory_must(malloc(sizeof *f));
-  file_init(f, d, number);
-  *at = f;
   return f;
 }
 
 /* Frees the records of removed files: each segment of a log gets a new number, so they would accumulate. */
 static void forget_empty(struct sim_disk *d)
 {
-  struct file **at = &d->files;
-  while (*at != NULL) {
-    struct file *f = *at;
-    if (f->size == 0 && f->durable.size == 0 && f->under_way.first == NULL && f->unsynced.first == NULL) {
-      *at = f->next;
+  list_each (struct file, f, &d->files, link) {
+    if (f->size == 0 && f->durable.size == 0 && list_is_empty(&f->under_way) && list_is_empty(&f->unsynced)) {
+      list_remove(&f->link);
       file_free(f);
-    } else {
-      at = &f->next;
     }
   }
 }
@@ -69,7 +63,7 @@ static void forget_empty(struct sim_disk *d)
 static uint64_t used_bytes(const struct sim_disk *d)
 {
   uint64_t sum = 0;
-  for (const struct file *f = d->files; f != NULL; f = f->next) {
+  list_each (struct file, f, &d->files, link) {
     sum += f->size;
   }
   return sum;
@@ -130,7 +124,7 @@ static struct disk_op *keep_write(struct file *f, struct disk_op *op)
   told->done = op->done;
   told->arg = op->arg;
   told->error = op->error;
-  ops_append(&f->unsynced, op);
+  list_add(&f->unsynced, &op->link);
   return told;
 }
 
@@ -166,7 +160,7 @@ static void complete_sync(struct disk_op *op)
     file_detach_cache(f);
   }
   /* After a failed fsync the kernel marks the pages as clean, so no later sync writes them. */
-  while (f->unsynced.first != NULL && f->unsynced.first->number <= op->covered) {
+  while (!list_is_empty(&f->unsynced) && list_first(struct disk_op, &f->unsynced, link)->number <= op->covered) {
     struct disk_op *write = ops_take(&f->unsynced);
     sparse_bytes_put(&f->durable, write, op->error == 0 ? write->len : (size_t)crash_outcome_surviving(&outcome, write));
     free(write);
@@ -197,8 +191,8 @@ static void complete(void *arg)
     forget_empty(d);
     break;
   }
-  if (d->holds || d->held.first != NULL) {
-    ops_append(&d->held, op);
+  if (d->holds || !list_is_empty(&d->held)) {
+    list_add(&d->held, &op->link);
   } else {
     report(d, op);
   }
@@ -212,7 +206,7 @@ static void begin(struct sim_disk *d, struct disk_op *op, unsigned file, uint64_
   unsigned slow = d->faults.slow == 0 ? 1 : d->faults.slow;
   uint64_t at = sim_now(d->sim) + random_between(sim_random(d->sim), min_ns, max_ns) * slow;
   f->free_ns = at > f->free_ns ? at : f->free_ns; /* operations on a file complete in order */
-  ops_append(&f->under_way, op);
+  list_add(&f->under_way, &op->link);
   op->event = sim_post(d->sim, f->free_ns, complete, op, NULL);
 }
 
@@ -281,7 +275,7 @@ static unsigned disk_next(void *self, unsigned file)
 {
   const struct sim_disk *d = self;
   unsigned next = 0;
-  for (const struct file *f = d->files; f != NULL; f = f->next) {
+  list_each (struct file, f, &d->files, link) {
     if (f->size > 0 && f->number > file && (next == 0 || f->number < next)) {
       next = f->number;
     }
@@ -337,7 +331,8 @@ struct sim_disk *sim_disk_new(struct sim *sim, const struct sim_disk_config *con
   struct sim_disk *d = memory_must(calloc(1, sizeof *d));
   d->sim = sim;
   d->config = *config;
-  ops_init(&d->held);
+  list_init(&d->files);
+  list_init(&d->held);
   return d;
 }
 
@@ -357,7 +352,7 @@ void sim_disk_set_faults(struct sim_disk *d, const struct sim_disk_faults *fault
 
 void sim_disk_damage(struct sim_disk *d)
 {
-  for (struct file *f = d->files; f != NULL; f = f->next) {
+  list_each (struct file, f, &d->files, link) {
     sparse_bytes_damage(&f->durable);
   }
 }
@@ -384,9 +379,7 @@ void sim_disk_free(struct sim_disk *d)
   if (d == NULL) {
     return;
   }
-  while (d->files != NULL) {
-    struct file *f = d->files;
-    d->files = f->next;
+  list_each (struct file, f, &d->files, link) {
     for (struct disk_op *op = ops_take(&f->under_way); op != NULL; op = ops_take(&f->under_way)) {
       cancel(d, op);
       free(op);
@@ -429,7 +422,7 @@ static bool cut_write(struct file *f, struct disk_op *op, const struct crash_out
     return false;
   }
   f->last_write = op->number;
-  ops_append(&f->unsynced, op);
+  list_add(&f->unsynced, &op->link);
   return true;
 }
 
@@ -457,10 +450,12 @@ static void cut_short(struct file *f, const struct crash_outcome *outcome)
 void sim_disk_crash(struct sim_disk *d)
 {
   struct crash_outcome outcome = crash_outcome_draw(sim_random(d->sim));
-  for (struct file *f = d->files; f != NULL && !d->config.keeps_cache; f = f->next) {
-    lose_cache(f, &outcome);
+  list_each (struct file, f, &d->files, link) {
+    if (!d->config.keeps_cache) {
+      lose_cache(f, &outcome);
+    }
   }
-  for (struct file *f = d->files; f != NULL; f = f->next) {
+  list_each (struct file, f, &d->files, link) {
     cut_short(f, &outcome);
     f->free_ns = 0;
   }
@@ -472,7 +467,7 @@ void sim_disk_crash(struct sim_disk *d)
 void sim_disk_hold(struct sim_disk *d, bool held)
 {
   d->holds = held;
-  while (!d->holds && d->held.first != NULL) {
+  while (!d->holds && !list_is_empty(&d->held)) {
     report(d, ops_take(&d->held));
   }
 }

@@ -11,36 +11,19 @@
 
 /* ---- lists ---- */
 
-void ops_init(struct ops *l)
+struct disk_op *ops_take(struct list *l)
 {
-  l->first = NULL;
-  l->last = &l->first;
-}
-
-void ops_append(struct ops *l, struct disk_op *op)
-{
-  op->next = NULL;
-  *l->last = op;
-  l->last = &op->next;
-}
-
-struct disk_op *ops_take(struct ops *l)
-{
-  struct disk_op *op = l->first;
-  if (op != NULL) {
-    l->first = op->next;
-    if (l->first == NULL) {
-      l->last = &l->first;
-    }
-  }
+  struct disk_op *op = list_first(struct disk_op, l, link);
+  list_remove(l->next);
   return op;
 }
 
-void ops_drop(struct ops *l)
+void ops_drop(struct list *l)
 {
-  for (struct disk_op *op = ops_take(l); op != NULL; op = ops_take(l)) {
+  list_each (struct disk_op, op, l, link) {
     free(op);
   }
+  list_init(l);
 }
 
 /* ---- bytes ---- */
@@ -173,13 +156,13 @@ void sparse_bytes_put(struct sparse_bytes *bytes, const struct disk_op *write, s
 void file_init(struct file *f, struct sim_disk *d, unsigned number)
 {
   *f = (struct file){.disk = d, .number = number};
-  ops_init(&f->under_way);
-  ops_init(&f->unsynced);
+  list_init(&f->under_way);
+  list_init(&f->unsynced);
 }
 
 void file_free(struct file *f)
 {
-  assert(f->under_way.first == NULL);
+  assert(list_is_empty(&f->under_way));
   file_empty(f);
   free(f);
 }
@@ -192,7 +175,7 @@ void file_empty(struct file *f)
 
 void file_allocate(struct file *f, uint64_t size)
 {
-  assert(f->unsynced.first == NULL);
+  assert(list_is_empty(&f->unsynced));
   sparse_bytes_zero(&f->durable, size);
   file_lose_cache(f);
 }
@@ -225,7 +208,7 @@ void file_detach_cache(struct file *f)
       put_bytes(&f->cache, i * SIM_SECTOR_BYTES, sector->bytes, sector->len);
     }
   }
-  for (const struct disk_op *write = f->unsynced.first; write != NULL; write = write->next) {
+  list_each (struct disk_op, write, &f->unsynced, link) {
     sparse_bytes_put(&f->cache, write, write->len);
   }
   f->cache_diverged = true;
@@ -255,7 +238,7 @@ void file_read(const struct file *f, uint64_t offset, void *to, size_t len)
     read_bytes(&f->durable, offset, to, there);
   }
   memset((char *)to + there, 0, len - there);
-  for (const struct disk_op *write = f->unsynced.first; write != NULL; write = write->next) {
+  list_each (struct disk_op, write, &f->unsynced, link) {
     lay_over(write, offset, to, len);
   }
 }

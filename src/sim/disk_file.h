@@ -2,6 +2,7 @@
 #ifndef VORTEX_SIM_DISK_FILE_H
 #define VORTEX_SIM_DISK_FILE_H
 
+#include "base/list.h"
 #include "sim/disk.h"
 
 #define PAGE_SECTORS 128
@@ -32,7 +33,7 @@ enum disk_op_kind {
 
 /* An operation in progress. A completed write stays in the file's list of unsynced writes. */
 struct disk_op {
-  struct disk_op *next;
+  struct list link;
   struct file *file;
   struct sim_event *event; /* NULL once completed */
   enum disk_op_kind kind;
@@ -49,15 +50,10 @@ struct disk_op {
   char bytes[];
 };
 
-struct ops {
-  struct disk_op *first;
-  struct disk_op **last;
-};
-
 /* A file exists if its size is above 0. Normally the page cache is the durable bytes with the unsynced writes on top, and needs no bytes
  * of its own. After a failed sync the two diverge: reads still see its writes, but they never become durable. */
 struct file {
-  struct file *next;
+  struct list link;
   struct sim_disk *disk;
   unsigned number;
   uint64_t free_ns;    /* completion time of its last operation */
@@ -66,14 +62,12 @@ struct file {
   struct sparse_bytes durable;
   struct sparse_bytes cache; /* the page cache, if it has diverged */
   bool cache_diverged;
-  struct ops under_way;
-  struct ops unsynced;
+  struct list under_way;
+  struct list unsynced;
 };
 
-void ops_init(struct ops *l);
-void ops_append(struct ops *l, struct disk_op *op);
-struct disk_op *ops_take(struct ops *l); /* NULL = empty */
-void ops_drop(struct ops *l);            /* frees them */
+struct disk_op *ops_take(struct list *l); /* NULL = empty */
+void ops_drop(struct list *l);            /* frees them */
 
 void sparse_bytes_zero(struct sparse_bytes *bytes, uint64_t size); /* makes all `size` bytes zero */
 void sparse_bytes_damage(struct sparse_bytes *bytes);              /* one wrong bit at the beginning of each written sector */
