@@ -111,21 +111,8 @@ static bool are_names(struct slice array)
  * body. */
 static const char *read_init(struct slice body, struct buf *id, struct slice *ids, struct slice *founders)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  struct slice id_value = {0};
-  *ids = *founders = (struct slice){0};
-  json_iter_init(&it, body);
-  while (json_iter_member(&it, &key, &value)) {
-    if (json_key_is(key, SLICE("node_id"))) {
-      id_value = value;
-    } else if (json_key_is(key, SLICE("node_ids"))) {
-      *ids = value;
-    } else if (json_key_is(key, SLICE("founders"))) {
-      *founders = value;
-    }
-  }
+  struct slice id_value;
+  json_find(body, {SLICE("node_id"), &id_value}, {SLICE("node_ids"), ids}, {SLICE("founders"), founders});
   if (!read_name(id_value, id)) {
     return "node_id is not a name";
   }
@@ -331,30 +318,21 @@ struct forward {
 /* NULL, or what is wrong with the body. */
 static const char *read_forward(struct slice body, struct forward *f)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
+  struct slice age_us, hops, number, start;
   *f = (struct forward){.age_us = -1, .hops = -1};
-  json_iter_init(&it, body);
-  while (json_iter_member(&it, &key, &value)) {
-    if (json_key_is(key, SLICE("age_us")) && !json_value_integer(value, &f->age_us)) {
-      return "age_us is not an integer";
-    }
-    if (json_key_is(key, SLICE("hops")) && !json_value_integer(value, &f->hops)) {
-      return "hops is not an integer";
-    }
-    if (json_key_is(key, SLICE("number")) && (!json_value_integer(value, &f->number) || f->number < 1)) {
-      return "number is not a positive integer";
-    }
-    if (json_key_is(key, SLICE("start")) && !json_value_integer(value, &f->start)) {
-      return "start is not an integer";
-    }
-    if (json_key_is(key, SLICE("client"))) {
-      f->client = value;
-    }
-    if (json_key_is(key, SLICE("request"))) {
-      f->request = value;
-    }
+  json_find(body, {SLICE("age_us"), &age_us}, {SLICE("client"), &f->client}, {SLICE("hops"), &hops}, {SLICE("number"), &number},
+            {SLICE("start"), &start}, {SLICE("request"), &f->request});
+  if (age_us.len > 0 && !json_value_integer(age_us, &f->age_us)) {
+    return "age_us is not an integer";
+  }
+  if (hops.len > 0 && !json_value_integer(hops, &f->hops)) {
+    return "hops is not an integer";
+  }
+  if (number.len > 0 && (!json_value_integer(number, &f->number) || f->number < 1)) {
+    return "number is not a positive integer";
+  }
+  if (start.len > 0 && !json_value_integer(start, &f->start)) {
+    return "start is not an integer";
   }
   bool fits = f->client.len > 0 && f->age_us >= 0 && f->hops >= 1 && f->hops <= NODE_HOPS_MAX;
   return fits ? NULL : "client, age_us or hops is missing or out of range";

@@ -48,37 +48,13 @@ struct fields {
   struct slice more;
 };
 
-static const struct {
-  struct slice name;
-  size_t offset;
-} field_names[] = {
-#define FIELD(name)                                                                                                                        \
-  {                                                                                                                                        \
-    {#name, sizeof #name - 1}, offsetof(struct fields, name)                                                                               \
-  }
-    FIELD(group),  FIELD(term),  FIELD(attempt), FIELD(session), FIELD(sequence), FIELD(below),   FIELD(command),
-    FIELD(open),   FIELD(nonce), FIELD(code),    FIELD(value),   FIELD(text),     FIELD(skipped), FIELD(unsure),
-    FIELD(leader), FIELD(ask),   FIELD(members), FIELD(at),      FIELD(to),       FIELD(more),
-#undef FIELD
-};
-
 static void read_fields(struct slice body, struct fields *f)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  const size_t count = sizeof field_names / sizeof *field_names;
-  size_t at = 0; /* members write them in this order, mostly */
-  *f = (struct fields){0};
-  json_iter_init(&it, body);
-  while (json_iter_member(&it, &key, &value)) {
-    for (size_t tried = 0; tried < count; tried++, at = (at + 1) % count) {
-      if (json_key_is(key, field_names[at].name)) {
-        memcpy((char *)f + field_names[at].offset, &value, sizeof value);
-        break;
-      }
-    }
-  }
+#define FIELD(name) ((struct json_field){SLICE(#name), &f->name})
+  json_find(body, FIELD(group), FIELD(term), FIELD(attempt), FIELD(session), FIELD(sequence), FIELD(below), FIELD(command), FIELD(open),
+            FIELD(nonce), FIELD(code), FIELD(value), FIELD(text), FIELD(skipped), FIELD(unsure), FIELD(leader), FIELD(ask), FIELD(members),
+            FIELD(at), FIELD(to), FIELD(more));
+#undef FIELD
 }
 
 static bool number(struct slice value, uint64_t *out)

@@ -47,21 +47,10 @@ static bool read_head(struct slice data, uint64_t *digest, struct slice *session
   if (head.len == 0 || head.ptr[0] != '{' || json_scan(head, &error) != 0) {
     return false;
   }
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  bool good = false;
-  *sessions = slice_of("", 0);
-  json_iter_init(&it, head);
-  while (json_iter_member(&it, &key, &value)) {
-    if (json_key_is(key, SLICE("digest"))) {
-      good = read_digest(value, digest);
-    } else if (json_key_is(key, SLICE("sessions"))) {
-      *sessions = value;
-    }
-  }
+  struct slice hex;
+  json_find(head, {SLICE("digest"), &hex}, {SLICE("sessions"), sessions});
   *state = slice_of(end + 1, data.len - head.len - 1);
-  return good && sessions->len > 0;
+  return read_digest(hex, digest) && sessions->len > 0;
 }
 
 static void write_meta(struct groups *gs, const struct raft_configuration *c, uint64_t index, struct buf *out)
@@ -76,22 +65,11 @@ static void write_meta(struct groups *gs, const struct raft_configuration *c, ui
 int snapshot_read_meta(struct groups *gs, struct slice meta, struct raft_configuration *configuration, uint64_t *configuration_index)
 {
   struct json_error error;
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  bool has_members = false;
-  bool has_index = false;
-  if (meta.len > 0 && meta.ptr[0] == '{' && json_scan(meta, &error) == 0) {
-    json_iter_init(&it, meta);
-    while (json_iter_member(&it, &key, &value)) {
-      if (json_key_is(key, SLICE("configuration"))) {
-        has_members = wire_decode_configuration(value, configuration, &gs->wire) == 0;
-      } else if (json_key_is(key, SLICE("configuration_index"))) {
-        has_index = wire_read_number(value, configuration_index);
-      }
-    }
-  }
-  if (!has_members || !has_index) {
+  struct slice members, index;
+  bool found = meta.len > 0 && json_scan(meta, &error) == 0 &&
+               json_find(meta, {SLICE("configuration"), &members}, {SLICE("configuration_index"), &index});
+  if (!found || members.len == 0 || index.len == 0 || wire_decode_configuration(members, configuration, &gs->wire) != 0 ||
+      !wire_read_number(index, configuration_index)) {
     node_log(gs->node, LOG_ERROR, "a snapshot's members cannot be read: %.*s", (int)meta.len, meta.ptr);
     return ERROR_CORRUPT;
   }

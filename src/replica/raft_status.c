@@ -17,39 +17,16 @@ struct slice node_group_leader(const struct node_group *g)
 
 /* ---- members of the object ---- */
 
-static void write_key(struct buf *out, const char *key)
-{
-  if (out->data[out->len - 1] != '{') {
-    buf_append_char(out, ',');
-  }
-  buf_append_char(out, '"');
-  buf_append_str(out, key);
-  buf_append_str(out, "\":");
-}
-
-static void write_number(struct buf *out, const char *key, uint64_t value)
-{
-  write_key(out, key);
-  json_write_integer(out, (int64_t)value);
-}
-
-static void write_flag(struct buf *out, const char *key, bool value)
-{
-  write_key(out, key);
-  buf_append_str(out, value ? "true" : "false");
-}
-
 static void write_text(struct buf *out, const char *key, const char *value)
 {
-  write_key(out, key);
-  json_write_string_lossy(out, slice_of(value, strlen(value)));
+  json_add_string(out, key, slice_of(value, strlen(value)));
 }
 
 /* A member's name, or null. */
 static void write_name(struct buf *out, const char *key, const struct node_group *g, uint64_t id)
 {
   struct slice name = groups_name(g->groups, id);
-  write_key(out, key);
+  json_add_key(out, key);
   if (id == 0 || name.len == 0) {
     buf_append_str(out, "null");
   } else {
@@ -60,7 +37,7 @@ static void write_name(struct buf *out, const char *key, const struct node_group
 static void write_voices(struct buf *out, const char *key, const struct node_group *g, const struct raft_configuration *c, uint8_t voice)
 {
   const char *before = "";
-  write_key(out, key);
+  json_add_key(out, key);
   buf_append_char(out, '[');
   for (size_t i = 0; i < c->count; i++) {
     if (c->members[i].suffrage & voice) {
@@ -75,7 +52,7 @@ static void write_voices(struct buf *out, const char *key, const struct node_gro
 static void write_peers(struct buf *out, const struct node_group *g)
 {
   static const char *const states[] = {"probe", "replicate", "snapshot"};
-  write_key(out, "peers");
+  json_add_key(out, "peers");
   buf_append_char(out, '{');
   for (size_t i = 0; i < raft_peer_count(g->raft); i++) {
     struct raft_peer_status p;
@@ -86,12 +63,12 @@ static void write_peers(struct buf *out, const struct node_group *g)
     json_write_string_lossy(out, groups_name(g->groups, p.id));
     buf_append_str(out, ":{");
     write_text(out, "state", states[p.state]);
-    write_number(out, "match", p.match);
-    write_number(out, "next", p.next);
-    write_number(out, "in_flight", p.inflight);
-    write_flag(out, "recent", p.recent);
-    write_flag(out, "lost", p.lost);
-    write_flag(out, "full", p.full);
+    json_add_integer(out, "match", p.match);
+    json_add_integer(out, "next", p.next);
+    json_add_integer(out, "in_flight", p.inflight);
+    json_add_bool(out, "recent", p.recent);
+    json_add_bool(out, "lost", p.lost);
+    json_add_bool(out, "full", p.full);
     buf_append_char(out, '}');
   }
   buf_append_char(out, '}');
@@ -99,7 +76,7 @@ static void write_peers(struct buf *out, const struct node_group *g)
 
 static void write_sessions(struct buf *out, const struct node_group *g)
 {
-  write_key(out, "sessions");
+  json_add_key(out, "sessions");
   buf_append_char(out, '[');
   for (size_t i = 0; i < sessions_count(g->sessions); i++) {
     uint64_t id;
@@ -107,10 +84,9 @@ static void write_sessions(struct buf *out, const struct node_group *g)
     size_t results;
     sessions_at(g->sessions, i, &id, &node, &results);
     buf_append_str(out, i > 0 ? ",{" : "{");
-    write_number(out, "id", id);
-    write_key(out, "node");
-    json_write_string_lossy(out, node);
-    write_number(out, "results", results);
+    json_add_integer(out, "id", id);
+    json_add_string(out, "node", node);
+    json_add_integer(out, "results", results);
     buf_append_char(out, '}');
   }
   buf_append_char(out, ']');
@@ -120,21 +96,21 @@ static void write_log(struct buf *out, const struct node_group *g, const struct 
 {
   struct wal_group_state log;
   wal_state(g->groups->wal, g->number, &log);
-  write_number(out, "commit", s->commit);
-  write_number(out, "applied", g->applied);
-  write_number(out, "last", s->last_index);
-  write_number(out, "durable", s->durable_index);
-  write_number(out, "first", s->first_index);
-  write_key(out, "snapshot");
+  json_add_integer(out, "commit", s->commit);
+  json_add_integer(out, "applied", g->applied);
+  json_add_integer(out, "last", s->last_index);
+  json_add_integer(out, "durable", s->durable_index);
+  json_add_integer(out, "first", s->first_index);
+  json_add_key(out, "snapshot");
   buf_append_char(out, '{');
-  write_number(out, "index", s->snapshot_index);
-  write_number(out, "term", s->snapshot_term);
-  write_number(out, "bytes", log.snapshot_data.len);
-  write_flag(out, "taking", g->snapshot_asked || g->snapshot != SNAPSHOT_NONE);
+  json_add_integer(out, "index", s->snapshot_index);
+  json_add_integer(out, "term", s->snapshot_term);
+  json_add_integer(out, "bytes", log.snapshot_data.len);
+  json_add_bool(out, "taking", g->snapshot_asked || g->snapshot != SNAPSHOT_NONE);
   buf_append_char(out, '}');
-  write_number(out, "log_bytes", log.bytes);
-  write_flag(out, "log_full", g->groups->full);
-  write_flag(out, "lost", s->lost && group_is_member(g));
+  json_add_integer(out, "log_bytes", log.bytes);
+  json_add_bool(out, "log_full", g->groups->full);
+  json_add_bool(out, "lost", s->lost && group_is_member(g));
 }
 
 static void write_members(struct buf *out, const struct node_group *g, const struct raft_status *s)
@@ -145,16 +121,16 @@ static void write_members(struct buf *out, const struct node_group *g, const str
   if (raft_configuration_is_joint(c)) {
     write_voices(out, "old_voters", g, c, RAFT_OLD_VOTER);
   }
-  write_flag(out, "changing", s->changing);
+  json_add_bool(out, "changing", s->changing);
   write_name(out, "transferring_to", g, s->transferee);
 }
 
 static void write_proposals(struct buf *out, const struct node_group *g)
 {
-  write_key(out, "proposals");
+  json_add_key(out, "proposals");
   buf_append_char(out, '{');
-  write_number(out, "waiting", g->waiting.count);
-  write_number(out, "in_flight", g->proposal_count - g->waiting.count);
+  json_add_integer(out, "waiting", g->waiting.count);
+  json_add_integer(out, "in_flight", g->proposal_count - g->waiting.count);
   buf_append_char(out, '}');
 }
 
@@ -164,8 +140,7 @@ void node_group_status(const struct node_group *g, struct buf *out)
   struct raft_status s;
   char digest[20];
   buf_append_char(out, '{');
-  write_key(out, "name");
-  json_write_string_lossy(out, buf_slice(&g->name));
+  json_add_string(out, "name", buf_slice(&g->name));
   if (g->raft == NULL) {
     write_text(out, "role", "starting");
     write_proposals(out, g);
@@ -173,10 +148,9 @@ void node_group_status(const struct node_group *g, struct buf *out)
     return;
   }
   raft_status(g->raft, &s);
-  write_key(out, "id");
-  json_write_string_lossy(out, node_id(g->groups->node));
+  json_add_string(out, "id", node_id(g->groups->node));
   write_text(out, "role", roles[s.role]);
-  write_number(out, "term", s.term);
+  json_add_integer(out, "term", s.term);
   write_name(out, "leader", g, s.role == RAFT_LEADER ? g->groups->self : s.leader);
   write_name(out, "vote", g, s.vote);
   write_log(out, g, &s);

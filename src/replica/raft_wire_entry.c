@@ -97,34 +97,14 @@ static bool is_consistent(const struct raft_configuration *c)
 
 int wire_decode_configuration(struct slice value, struct raft_configuration *out, const struct wire_names *names)
 {
-  static const struct {
-    struct slice key;
-    uint8_t voice;
-  } voices[] = {
-      {{"voters", 6}, RAFT_VOTER},
-      {{"learners", 8}, RAFT_LEARNER},
-      {{"old_voters", 10}, RAFT_OLD_VOTER},
-  };
-  struct slice list[3] = {{0}};
-  struct json_iter it;
-  struct slice key;
-  struct slice member;
+  static const uint8_t voices[] = {RAFT_VOTER, RAFT_LEARNER, RAFT_OLD_VOTER};
+  struct slice list[3];
   out->count = 0;
-  if (value.len < 2 || value.ptr[0] != '{') {
-    return ERROR_MALFORMED;
-  }
-  json_iter_init(&it, value);
-  while (json_iter_member(&it, &key, &member)) {
-    for (size_t i = 0; i < 3; i++) {
-      if (json_key_is(key, voices[i].key)) {
-        list[i] = member;
-      }
-    }
-  }
+  json_find(value, {SLICE("voters"), &list[0]}, {SLICE("learners"), &list[1]}, {SLICE("old_voters"), &list[2]});
   bool ok = list[0].len > 0;
   struct buf name = {0};
   for (size_t i = 0; i < 3 && ok; i++) {
-    ok = list[i].len == 0 || read_suffrage(out, list[i], voices[i].voice, &name, names);
+    ok = list[i].len == 0 || read_suffrage(out, list[i], voices[i], &name, names);
   }
   buf_free(&name);
   if (!ok || !is_consistent(out)) {

@@ -404,30 +404,10 @@ static bool decode_results(struct session *one, struct slice text)
 
 static bool decode_session(struct sessions *s, struct slice text, struct buf *name)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  struct slice id = {0};
-  struct slice nonce = {0};
-  struct slice node = {0};
-  struct slice below = {0};
-  struct slice results = {0};
+  struct slice id, nonce, node, below, results;
   uint64_t number[3];
-  if (text.ptr[0] != '{') {
-    return false;
-  }
-  json_iter_init(&it, text);
-  while (json_iter_member(&it, &key, &value)) {
-    struct slice *field = json_key_is(key, SLICE("id"))        ? &id
-                          : json_key_is(key, SLICE("nonce"))   ? &nonce
-                          : json_key_is(key, SLICE("node"))    ? &node
-                          : json_key_is(key, SLICE("below"))   ? &below
-                          : json_key_is(key, SLICE("results")) ? &results
-                                                               : NULL;
-    if (field != NULL) {
-      *field = value;
-    }
-  }
+  json_find(text, {SLICE("id"), &id}, {SLICE("nonce"), &nonce}, {SLICE("node"), &node}, {SLICE("below"), &below},
+            {SLICE("results"), &results});
   if (!read_number(id, &number[0]) || !read_number(nonce, &number[1]) || !read_number(below, &number[2]) ||
       !json_value_string(node, name)) {
     return false;
