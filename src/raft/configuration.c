@@ -13,6 +13,20 @@ bool raft_configuration_is_joint(const struct raft_configuration *c)
   return false;
 }
 
+bool raft_configuration_equal(const struct raft_configuration *a, const struct raft_configuration *b)
+{
+  size_t count = a == NULL ? 0 : a->count;
+  if (count != (b == NULL ? 0 : b->count)) {
+    return false;
+  }
+  for (size_t i = 0; i < count; i++) {
+    if (a->members[i].id != b->members[i].id || a->members[i].suffrage != b->members[i].suffrage) {
+      return false;
+    }
+  }
+  return true;
+}
+
 /* Position of a member, or where it would be inserted. */
 static size_t place(const struct raft_configuration *c, uint64_t id)
 {

@@ -38,19 +38,6 @@ static uint8_t suffrage_in(const struct raft_configuration *c, uint64_t id)
   return m != NULL ? m->suffrage : 0;
 }
 
-static bool same(const struct raft_configuration *a, const struct raft_configuration *b)
-{
-  if (a->count != b->count) {
-    return false;
-  }
-  for (size_t i = 0; i < a->count; i++) {
-    if (a->members[i].id != b->members[i].id || a->members[i].suffrage != b->members[i].suffrage) {
-      return false;
-    }
-  }
-  return true;
-}
-
 /* ---- the three configurations ---- */
 
 /* Step 1: the current voters; all other members of the target are learners. These functions return false if there are more than
@@ -175,16 +162,16 @@ int raft_change(struct raft *r, const struct raft_configuration *target)
   if (!with_learners(now, target, &learning) || !joint_of(now, target, &joint)) {
     return ERROR_MALFORMED;
   }
-  if (same(now, target)) {
+  if (raft_configuration_equal(now, target)) {
     return 0;
   }
   r->change.before = *now;
   r->change.target = *target;
-  if (same(&learning, target)) {
+  if (raft_configuration_equal(&learning, target)) {
     append(r, target, RAFT_CHANGE_FINAL); /* only learners change: no joint configuration needed */
     return 0;
   }
-  if (!same(&learning, now)) {
+  if (!raft_configuration_equal(&learning, now)) {
     append(r, &learning, RAFT_CHANGE_CATCH_UP);
   }
   begin_catching_up(r);
@@ -230,7 +217,7 @@ static void catch_up(struct raft *r)
     joint_of(raft_configuration(r), &r->change.target, &next);
     append(r, &next, RAFT_CHANGE_JOINT);
   } else if (r->now - r->change.moved_ns >= GIVE_UP_TIMEOUTS * r->config.election_timeout_ns) {
-    if (same(raft_configuration(r), &r->change.before)) {
+    if (raft_configuration_equal(raft_configuration(r), &r->change.before)) {
       r->change.phase = RAFT_CHANGE_NONE;
     } else {
       next = r->change.before;

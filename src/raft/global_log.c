@@ -36,20 +36,6 @@ void global_log_free(struct global_log *c)
 
 /* ---- entries ---- */
 
-bool global_log_equal(const struct raft_configuration *a, const struct raft_configuration *b)
-{
-  size_t count = a == NULL ? 0 : a->count;
-  if (count != (b == NULL ? 0 : b->count)) {
-    return false;
-  }
-  for (size_t i = 0; i < count; i++) {
-    if (a->members[i].id != b->members[i].id || a->members[i].suffrage != b->members[i].suffrage) {
-      return false;
-    }
-  }
-  return true;
-}
-
 static struct raft_configuration *copy_configuration(const struct raft_configuration *from)
 {
   if (from == NULL) {
@@ -103,7 +89,7 @@ const char *global_log_entry(struct global_log *c, uint64_t index, uint64_t prev
   if (cell->hash != hash) {
     return "other bytes elsewhere (log matching)";
   }
-  return global_log_equal(cell->configuration, e->configuration) ? NULL : "another configuration elsewhere (log matching)";
+  return raft_configuration_equal(cell->configuration, e->configuration) ? NULL : "another configuration elsewhere (log matching)";
 }
 
 const struct global_log_cell *global_log_find(const struct global_log *c, uint64_t index, uint64_t term)
@@ -181,7 +167,7 @@ bool global_log_begins(struct global_log *c, uint64_t index, uint64_t term, uint
     return true; /* a member that has not been added yet */
   }
   if (global_log_configuration_at(c, made_at, &known) && known.index == made_at) {
-    return global_log_equal(known.configuration, configuration);
+    return raft_configuration_equal(known.configuration, configuration);
   }
   c->firsts = memory_grow(c->firsts, &c->first_cap, c->first_count + 1, sizeof *c->firsts);
   c->firsts[c->first_count++] = copy_configuration(configuration);

@@ -75,9 +75,6 @@ static inline uint64_t global_log_committed_term(const struct global_log *c, uin
   return index - 1 < c->committed_count ? c->committed[index - 1] : 0;
 }
 
-/* Whether two configurations are the same; NULL is one without members. */
-bool global_log_equal(const struct raft_configuration *a, const struct raft_configuration *b);
-
 /* Records an entry, and copies its configuration. Returns NULL, or how it differs from what is known, as text. */
 const char *global_log_entry(struct global_log *c, uint64_t index, uint64_t prev_term, uint64_t hash, const struct raft_entry *e);
 

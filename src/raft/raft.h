@@ -58,6 +58,9 @@ struct raft_configuration {
   struct raft_member members[RAFT_MEMBERS_MAX];
 };
 
+/* Whether two configurations are the same; NULL is one without members. */
+bool raft_configuration_equal(const struct raft_configuration *a, const struct raft_configuration *b);
+
 bool raft_configuration_is_joint(const struct raft_configuration *c);
 const struct raft_member *raft_configuration_find(const struct raft_configuration *c, uint64_t id); /* NULL = not a member */
 

@@ -224,7 +224,7 @@ void safety_check_configuration(struct raft_safety *w, const struct safety_membe
   const struct global_log_configuration of[] = {effective, committed};
   const struct raft_configuration *said[] = {raft_configuration(m->raft), raft_committed_configuration(m->raft)};
   for (size_t i = 0; i < 2; i++) {
-    if (!global_log_equal(of[i].configuration, said[i])) {
+    if (!raft_configuration_equal(of[i].configuration, said[i])) {
       safety_fail(w, m, of[i].index, "the %s configuration has other members than the log says", i == 0 ? "effective" : "committed");
     }
   }

@@ -120,15 +120,6 @@ uint64_t node_group_transfer(struct node_group *g, struct slice to, uint64_t tim
   return token;
 }
 
-static bool equal(const struct raft_configuration *a, const struct raft_configuration *b)
-{
-  bool same = a->count == b->count;
-  for (size_t i = 0; same && i < a->count; i++) {
-    same = a->members[i].id == b->members[i].id && a->members[i].suffrage == b->members[i].suffrage;
-  }
-  return same;
-}
-
 static void append_members(struct buf *line, const struct node_group *g, const struct raft_configuration *c)
 {
   buf_append_str(line, ",\"members\":");
@@ -221,7 +212,7 @@ static int try_change(struct node_group *g, struct admin_reply *q, uint64_t term
       status.configuration_index == status.committed_configuration_index; /* else others are on their way, or were committed already */
   q->term = status.term;
   q->last = status.last_index;
-  if (settled && equal(raft_committed_configuration(g->raft), &q->target)) {
+  if (settled && raft_configuration_equal(raft_committed_configuration(g->raft), &q->target)) {
     q->context = ++g->context;
     return add_pending_reply(g, q);
   }
@@ -278,7 +269,7 @@ static int outcome_of(const struct node_group *g, const struct admin_reply *q, c
   if (status->changing || status->configuration_index != status->committed_configuration_index) {
     return ERROR_TIMEOUT;
   }
-  if (!equal(raft_committed_configuration(g->raft), &q->target)) {
+  if (!raft_configuration_equal(raft_committed_configuration(g->raft), &q->target)) {
     return ERROR_BUSY;
   }
   return q->confirmed || status->committed_configuration_index > q->last ? 0 : ERROR_TIMEOUT;
