@@ -4,49 +4,11 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "base/little_endian.h"
 #include "wal/wal.h"
 
 static const char segment_magic[8] = {'V', 'T', 'X', '-', 'L', 'O', 'G', '\n'};
 static const char snapshot_magic[8] = {'V', 'T', 'X', '-', 'S', 'N', 'P', '\n'};
-
-static void put16(char *p, uint16_t x)
-{
-  p[0] = (char)x;
-  p[1] = (char)(x >> 8);
-}
-
-static void put32(char *p, uint32_t x)
-{
-  for (int i = 0; i < 4; i++) {
-    p[i] = (char)(x >> 8 * i);
-  }
-}
-
-static void put64(char *p, uint64_t x)
-{
-  for (int i = 0; i < 8; i++) {
-    p[i] = (char)(x >> 8 * i);
-  }
-}
-
-static uint16_t get16(const char *p)
-{
-  return (uint16_t)((unsigned char)p[0] | (unsigned char)p[1] << 8);
-}
-
-static uint32_t get32(const char *p)
-{
-  uint32_t x = 0;
-  for (int i = 3; i >= 0; i--) {
-    x = x << 8 | (unsigned char)p[i];
-  }
-  return x;
-}
-
-static uint64_t get64(const char *p)
-{
-  return (uint64_t)get32(p + 4) << 32 | get32(p);
-}
 
 /* ---- records ---- */
 
