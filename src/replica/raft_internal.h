@@ -1,8 +1,7 @@
 /* Declarations shared by the files of the Raft driver. Private to replica.
  *
- *   raft_names.c       members by name and by id
  *   raft_bootstrap.c   the initial members of a group
- *   raft_group.c       start, turns and stop of the groups; steps of the core
+ *   raft_group.c       start, turns and stop of the groups; steps of the core; members by name and by id
  *   raft_storage.c     log, disk operations, recovery
  *   raft_rejoin.c      replacing a damaged log
  *   raft_send.c        sends the core's messages once the log is durable

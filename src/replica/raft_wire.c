@@ -12,12 +12,54 @@
 #include "json/canonical.h"
 #include "json/inline.h"
 #include "json/iter.h"
+#include "json/write.h"
 
 enum {
   FIELDS_MAX = 12,
   CONFIGURATIONS_MAX = 4096, /* in one append: they are large in memory, and the core sends no more entries than that */
 };
 #define SNAPSHOT_LIMIT (UINT64_C(1) << 31)
+
+/* ---- snapshot chunks ---- */
+
+/* Snapshot chunks as JSON strings: byte N becomes character U+00NN, so bytes from 0x80 take two in UTF-8. ASCII states stay readable. */
+static void write_chunk_string(struct buf *out, struct slice chunk)
+{
+  struct buf text = {0};
+  char *to = buf_reserve(&text, chunk.len * 2 + 1);
+  assert(to != NULL);
+  for (size_t i = 0; i < chunk.len; i++) {
+    unsigned char c = (unsigned char)chunk.ptr[i];
+    if (c >= 0x80) {
+      *to++ = (char)(0xC0 | c >> 6);
+      c = 0x80 | (c & 0x3F);
+    }
+    *to++ = (char)c;
+  }
+  text.len = (size_t)(to - text.data);
+  json_write_string_lossy(out, buf_slice(&text));
+  buf_free(&text);
+}
+
+static bool read_chunk_string(struct slice value, struct buf *out)
+{
+  if (!json_value_string(value, out)) {
+    return false;
+  }
+  char *to = out->data;
+  for (size_t i = 0; i < out->len; i++) {
+    unsigned char c = (unsigned char)out->data[i];
+    if (c > 0xC3) {
+      return false;
+    }
+    if (c >= 0x80) {
+      c = (unsigned char)(c << 6 | (out->data[++i] & 0x3F));
+    }
+    *to++ = (char)c;
+  }
+  out->len = out->len == 0 ? 0 : (size_t)(to - out->data);
+  return true;
+}
 
 /* ---- the tables ---- */
 
@@ -167,7 +209,7 @@ static void write_field(struct buf *out, const struct field *f, const struct raf
     wire_encode_configuration(out, m->install.configuration, names);
     break;
   case CHUNK:
-    wire_write_chunk(out, chunk);
+    write_chunk_string(out, chunk);
   }
 }
 
@@ -351,7 +393,7 @@ static bool read_field(struct wire_message *w, const struct field *f, struct sli
     w->message.install.configuration = add_configuration(w);
     return wire_decode_configuration(value, &w->configurations[0], names) == 0;
   case CHUNK:
-    return wire_read_chunk(value, &w->bytes);
+    return read_chunk_string(value, &w->bytes);
   }
   return false;
 }

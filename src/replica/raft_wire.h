@@ -55,10 +55,6 @@ void wire_message_free(struct wire_message *w);
  * indices of entries do not overflow and chunks lie inside their snapshot. */
 int wire_decode(struct wire_message *w, struct slice type, struct slice body, const struct wire_names *names, const char **why);
 
-/* A chunk of a snapshot as a string. Reading replaces what is in *out; false: it is none. */
-void wire_write_chunk(struct buf *out, struct slice chunk);
-bool wire_read_chunk(struct slice value, struct buf *out);
-
 /* Whether a type is one of the core's messages. */
 bool wire_is_core(struct slice type);
 
