@@ -1,6 +1,6 @@
 --- Applies each patch of this folder to a copy of the tree, builds, and runs what its header names until that finds the bug.
 ---
----   lua5.4 tests/campaigns/mutants/run.lua TREE BUILD [--quick] [--write] [NAME...]
+---   lua5.4 tests/campaigns/mutants/run.lua TREE BUILD [--quick] [NAME...]
 ---
 --- The header of a patch, before the diff:
 ---
@@ -19,7 +19,6 @@ local HERE = arg[0]:match "^(.*)/[^/]*$" or "."
 local SEEDS_MAX = 400 -- a detector that has found nothing in so many seeds has not found it, unless the patch says otherwise
 local STARTS = { 1, 10001, 20001, 30001, 40001 } -- of seeds: the median of so many searches is told
 local WALL_LIMIT = 120 -- seconds for one command
-local TABLE = "docs/mutants.md"
 
 local function read(path)
   local file <close> = assert(io.open(path, "r"))
@@ -55,8 +54,6 @@ local function parse_arguments()
   for i = 3, #arg do
     if arg[i] == "--quick" then
       options.quick = true
-    elseif arg[i] == "--write" then
-      options.write = true
     elseif arg[i]:sub(1, 1) == "-" then
       io.stderr:write("mutants: no option ", arg[i], "\n")
       os.exit(2)
@@ -64,10 +61,6 @@ local function parse_arguments()
       options.names[(arg[i]:match("([^/]*)$"):gsub("%.patch$", ""))] = true
       options.some = true
     end
-  end
-  if options.quick and options.write then
-    io.stderr:write "mutants: --quick tries each from one seed, and --write wants the median of five\n"
-    os.exit(2)
   end
   return options
 end
@@ -255,37 +248,19 @@ end
 local HEAD = [[
 # Mutants
 
-Known bugs of consensus, of the log and of sessions, re-created one at a time in a copy of the tree
-(`tests/campaigns/mutants/NAME.patch`), and what finds them. `scripts/mutants` builds each, runs the detector
-over seeds until it fails, five times from different seeds, and writes this table with `--write`.
-`test_raft_steps` is the random simulation of bare cores (`tests/unit/raft/steps.c`); `vortex-lua test` runs whole clusters of a
-script; other programs are tests of one part, where no simulation can see the bug. The number is the median of how many runs it took.
+Written by `scripts/mutants`; see `docs/mutants.md`. Runs: the median of five searches, or one search with `--quick`.
 
 | mutant | the bug | found by | runs | what it said first |
 |---|---|---|---:|---|
 ]]
 
--- The lines of the table as it stands, by mutant.
-local function lines_before()
-  local lines = {}
-  for line, name in read(TABLE):gmatch "(| `([%w_]+)` |[^\n]*)" do
-    lines[name] = line
-  end
-  return lines
-end
-
--- Writes the table anew: those of `all` that did not run now keep the line that they have.
-local function write_table(all, rows)
-  local lines = lines_before()
-  for _, row in ipairs(rows) do
-    local said = #row[5] > 160 and row[5]:sub(1, 160) .. "…" or row[5]
-    lines[row[1]] = ("| `%s` | %s | `%s` | %d | %s |"):format(row[1], cell(row[2]), cell(row[3]), row[4], cell(said))
-  end
-  local file <close> = assert(io.open(TABLE, "w"))
+local function write_table(path, rows)
+  local file <close> = assert(io.open(path, "w"))
   file:write(HEAD)
-  for _, mutant in ipairs(all) do
-    file:write(lines[mutant.name] and lines[mutant.name] .. "\n" or "")
+  for _, row in ipairs(rows) do
+    file:write(("| `%s` | %s | `%s` | %d | %s |\n"):format(row[1], cell(row[2]), cell(row[3]), row[4], cell(row[5])))
   end
+  print("table: " .. path)
 end
 
 local options = parse_arguments()
@@ -320,8 +295,6 @@ else
     print(complaint)
   end
 end
-if options.write and failed == 0 then
-  write_table(mutants {}, rows)
-end
+write_table(options.build .. "/mutants.md", rows)
 print(("%d caught, %d not"):format(passed, failed))
 os.exit(failed == 0)
