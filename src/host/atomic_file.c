@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/write_all.h"
+#include "host/fds.h"
 
 #define READ_BYTES 65536
 
@@ -19,7 +19,7 @@ int atomic_file_write(int dir, const char *name, struct slice text)
   if (fd < 0) {
     return -1;
   }
-  int result = !write_all(fd, text.ptr, text.len) || fsync(fd) != 0 ? -1 : 0;
+  int result = !fds_write_all(fd, text.ptr, text.len) || fsync(fd) != 0 ? -1 : 0;
   int error = errno;
   if (close(fd) != 0 && result == 0) {
     result = -1;

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -118,4 +119,19 @@ int fds_poll_init(uv_loop_t *loop, uv_poll_t *poll, int fd)
     fcntl(fd, F_SETFL, flags);
   }
   return error;
+}
+
+bool fds_write_all(int fd, const void *bytes, size_t len)
+{
+  for (size_t done = 0; done < len;) {
+    ssize_t n = write(fd, (const char *)bytes + done, len - done);
+    if (n >= 0) {
+      done += (size_t)n;
+    } else if (errno == EAGAIN) {
+      poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, -1);
+    } else if (errno != EINTR) {
+      return false;
+    }
+  }
+  return true;
 }

@@ -23,4 +23,7 @@ int fds_own(int fd, int access, bool *own);
 /* uv_poll_init() without its side effect: the description keeps its O_NONBLOCK flag. Returns what uv_poll_init() returns. */
 int fds_poll_init(uv_loop_t *loop, uv_poll_t *poll, int fd);
 
+/* Blocks until all bytes are written, even if the descriptor is non-blocking. False: errno has the reason. Async-signal-safe. */
+bool fds_write_all(int fd, const void *bytes, size_t len);
+
 #endif

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/escape.h"
-#include "base/write_all.h"
+#include "host/fds.h"
 #include "json/write.h"
 
 static const char *const level_names[] = {
@@ -92,7 +92,7 @@ void host_log_write(struct host_log *log, enum log_level level, struct slice tex
   if (log->before_write != NULL) {
     log->before_write(log->before_write_arg);
   }
-  write_all(log->fd, entry.data, entry.len);
+  fds_write_all(log->fd, entry.data, entry.len);
   errno = saved;
   buf_free(&entry);
 }
