@@ -115,7 +115,7 @@ const char *checkers_text(struct checkers_walk *w)
 void checkers_push(struct checkers_walk *w, enum checkers_slot name)
 {
   lua_pushvalue(w->L, name);
-  lua_rawget(w->L, CHECKERS_EVENT);
+  lua_gettable(w->L, CHECKERS_EVENT);
 }
 
 /* Pops an integer, or a float with an integer value. */
