@@ -469,6 +469,16 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 
 /* ---- life cycle ---- */
 
+#ifdef VORTEX_STATIC /* the library is linked in */
+static bool load(struct library *lib, struct host_log *log)
+{
+  (void)log;
+#define X(name) lib->name = name;
+  FUNCTIONS(X)
+#undef X
+  return true;
+}
+#else
 static bool load(struct library *lib, struct host_log *log)
 {
   static const char *const names[] = {"libmicrohttpd.so.12", "libmicrohttpd.so", "libmicrohttpd.dylib"};
@@ -489,6 +499,7 @@ static bool load(struct library *lib, struct host_log *log)
 #undef X
   return true;
 }
+#endif
 
 static void drop(struct http *h)
 {
