@@ -18,7 +18,9 @@ local function kind_of(value)
 end
 
 local function unexpected(path, expected, value)
-  return ("%s: expected %s, got %s"):format(path, expected, kind_of(value))
+  local is_empty = expected == "an array" and type(value) == "table" and next(value) == nil
+  local cure = is_empty and " (an empty table is sent as {}: write vortex.array(t))" or ""
+  return ("%s: expected %s, got %s%s"):format(path, expected, kind_of(value), cure)
 end
 
 local match

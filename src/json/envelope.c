@@ -246,10 +246,7 @@ static struct slice unquoted(const struct field *field)
 }
 
 /* Error texts for a string field. */
-#define STRING_FAULTS(name)                                                                                                                \
-  {                                                                                                                                        \
-    name " is missing", name " is not a string", name " is empty"                                                                          \
-  }
+#define STRING_FAULTS(name) {name " is missing", name " is not a string", name " is empty"}
 
 static int check_string(const struct json_scanner *s, const struct field *field, const char *close, const char *const faults[3],
                         struct json_error *error)

@@ -55,6 +55,7 @@ static void add_handler(lua_State *L, struct script *s, int type_index)
   }
   memcpy(name, type, len + 1);
   h->name = name;
+  mistakes_locate_function(L, 2, &h->position);
   lua_pushvalue(L, 2);
   h->ref = luaL_ref(L, LUA_REGISTRYINDEX);
   lua_pushlstring(L, type, len);
@@ -270,7 +271,7 @@ static int l_spawn(lua_State *L)
   struct task *t = new_spawned(L, s, "spawn");
   lua_Debug where;
   if (lua_getstack(L, 1, &where) && lua_getinfo(L, "Sl", &where)) {
-    snprintf(t->origin, sizeof t->origin, "%s:%d", where.short_src, where.currentline);
+    snprintf(t->origin.text, sizeof t->origin.text, "%s:%d", where.short_src, where.currentline);
   }
   int room = lua_checkstack(t->co, n + 1); /* a new stack has this much space */
   assert(room);

@@ -1,7 +1,10 @@
 /* Compiles chunks once for many Lua states. A separate state compiles them, so that a script's state only ever loads bytecode: its
  * allocations are the same whether the chunk was cached or not, as reproducible runs require. */
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "base/encoding.h"
 #include "script/internal.h"
 
 struct script_cache {
@@ -57,6 +60,32 @@ static struct buf *keep(struct script_cache *c, struct slice key)
   return compiled;
 }
 
+/* As luaL_loadfilex, but the file may be in UTF-16. It is read once, since it may be a pipe. */
+static int compile_file(lua_State *L, const char *path)
+{
+  const char *name = lua_pushfstring(L, "@%s", path);
+  struct buf text = {0};
+  FILE *file = fopen(path, "rb");
+  const char *step = file == NULL ? "open" : "read";
+  while (file != NULL && !feof(file) && !ferror(file)) {
+    char *to = buf_reserve(&text, BUFSIZ);
+    text.len += fread(to, 1, BUFSIZ, file);
+  }
+  int error = file == NULL || ferror(file) ? errno : 0;
+  if (file != NULL) {
+    fclose(file);
+  }
+  encoding_to_utf8(&text);
+  size_t skipped = text.data[0] == '#' ? strcspn(text.data, "\n") : 0; /* "#!…"; its newline stays, for the line numbers */
+  int status = error != 0 ? LUA_ERRFILE : luaL_loadbufferx(L, text.data + skipped, text.len - skipped, name, "t");
+  buf_free(&text);
+  if (error != 0) {
+    lua_pushfstring(L, "cannot %s %s: %s", step, path, strerror(error));
+  }
+  lua_remove(L, -2);
+  return status;
+}
+
 /* Loads a chunk by name. If it is not cached, compiles it from `source`, or from the file of that name if source.ptr is NULL. */
 static int load(struct script_cache *c, lua_State *L, char kind, const char *name, struct slice source)
 {
@@ -67,7 +96,7 @@ static int load(struct script_cache *c, lua_State *L, char kind, const char *nam
   int status = LUA_OK;
   if (compiled == NULL) {
     lua_State *C = c->compiler;
-    status = source.ptr != NULL ? luaL_loadbufferx(C, source.ptr, source.len, name, "t") : luaL_loadfilex(C, name, "t");
+    status = source.ptr != NULL ? luaL_loadbufferx(C, source.ptr, source.len, name, "t") : compile_file(C, name);
     if (status == LUA_OK) {
       compiled = keep(c, buf_slice(&key));
     }
@@ -93,5 +122,5 @@ int script_load_text(lua_State *L, struct slice source, const char *name)
 int script_load_file(lua_State *L, const char *path)
 {
   struct script_cache *c = script_of(L)->config.cache;
-  return c != NULL ? load(c, L, 'f', path, (struct slice){0}) : luaL_loadfilex(L, path, "t");
+  return c != NULL ? load(c, L, 'f', path, (struct slice){0}) : compile_file(L, path);
 }

@@ -12,6 +12,8 @@
 
 #define STACK_STEP 32 /* stack slots reserved at a time */
 
+static const char stack_is_full[] = "too large for the Lua stack";
+
 /* A member of the object being encoded. */
 struct script_field {
   const char *key; /* a string that lies on the stack below the value, or the digits of an integer key */
@@ -290,7 +292,7 @@ static int collect(struct encoder *e, int index, struct digits *digits)
   do {
     size_t i = s->fields_len - first;
     if (i % (STACK_STEP / 2) == 0 && !lua_checkstack(L, STACK_STEP + 8)) {
-      return fail(e, "an object with too many members for the Lua stack");
+      return fail(e, i == 0 ? stack_is_full : "an object with too many members for the Lua stack");
     }
     struct script_field *f = add_field(s);
     if (read_key(e, f, i, digits) != 0) {
@@ -416,7 +418,7 @@ static int value(struct encoder *e, int index)
     return too_deep(e);
   }
   if (!lua_checkstack(L, STACK_STEP)) {
-    return fail(e, "too large for the Lua stack");
+    return fail(e, stack_is_full);
   }
   e->open[e->depth++] = lua_topointer(L, index);
   int result = table(e, index);
@@ -504,7 +506,7 @@ static int body(struct encoder *e, int index, struct slice type, enum codec_body
 {
   struct script *s = e->script;
   if (!lua_checkstack(e->L, STACK_STEP)) {
-    return fail(e, "too large for the Lua stack");
+    return fail(e, stack_is_full);
   }
   enum tag tag = tag_of(e, index);
   if (tag >= OPAQUE) {
@@ -517,6 +519,9 @@ static int body(struct encoder *e, int index, struct slice type, enum codec_body
   lua_pushnil(e->L);
   struct digits digits = {0};
   int result = lua_next(e->L, index) == 0 ? 0 : collect(e, index, tag == OBJECT ? &digits : NULL);
+  if (result != 0 && tag != OBJECT && lua_rawlen(e->L, index) > 0) {
+    fail(e, "a list (a body has named fields, as in { messages = vortex.array(list) })");
+  }
   result = result != 0 ? result : write_members(e, first, type, kind);
   s->fields_len = first;
   free(digits.text);
@@ -545,7 +550,13 @@ struct buf *script_encode_body(struct script *s, lua_State *L, int index, struct
                                struct codec_error *error)
 {
   buf_clear(&s->encoded);
-  return codec_encode_body(s, L, index, type, kind, &s->encoded, error) == 0 ? &s->encoded : NULL;
+  int result = codec_encode_body(s, L, index, type, kind, &s->encoded, error);
+  if (result != 0 && error->reason == stack_is_full) { /* Lua 5.4.7 collects no garbage to make room for a stack */
+    lua_gc(L, LUA_GCCOLLECT);
+    buf_clear(&s->encoded);
+    result = codec_encode_body(s, L, index, type, kind, &s->encoded, error);
+  }
+  return result == 0 ? &s->encoded : NULL;
 }
 
 /* ---- metatables ---- */

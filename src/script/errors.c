@@ -62,7 +62,7 @@ void errors_push_code(lua_State *L, int error, bool remote)
   errors_push(L, error_protocol_code(error), error_name(error), slice_of(text, strlen(text)), remote);
 }
 
-static bool is_error(lua_State *L, int index)
+bool errors_is_object(lua_State *L, int index)
 {
   if (!lua_istable(L, index) || !lua_getmetatable(L, index)) {
     return false;
@@ -75,7 +75,7 @@ static bool is_error(lua_State *L, int index)
 bool errors_get(lua_State *L, int index, long long *code, bool *remote, struct slice *text)
 {
   index = lua_absindex(L, index);
-  if (!is_error(L, index)) {
+  if (!errors_is_object(L, index)) {
     return false;
   }
   lua_pushliteral(L, "code");
@@ -133,7 +133,7 @@ static void push_own(lua_State *L)
 int errors_raise(lua_State *L)
 {
   lua_settop(L, 2);
-  if (is_error(L, 1)) {
+  if (errors_is_object(L, 1)) {
     push_own(L);
   } else {
     push_named(L);
@@ -157,6 +157,6 @@ int errors_new(lua_State *L)
 
 int errors_is(lua_State *L)
 {
-  lua_pushboolean(L, is_error(L, 1));
+  lua_pushboolean(L, errors_is_object(L, 1));
   return 1;
 }

@@ -19,6 +19,9 @@ static int on_error(lua_State *L)
   size_t len;
   const char *message = script_tostring(L, 1, &len);
   if (!s->call_over) { /* otherwise the hook that stopped it has logged it */
+    struct position where = {""};
+    mistakes_locate(L, &where);
+    mistakes_report_error(s, SCRIPT_RAISED, &where, s->fsm_callback, message);
     lua_pushfstring(L, "error in %s: %s", s->fsm_callback, message);
     luaL_traceback(L, L, lua_tostring(L, -1), 1);
     const char *traceback = lua_tolstring(L, -1, &len);
@@ -184,7 +187,12 @@ static int apply_command(lua_State *L)
     a->outcome->value->len = begin;
     a->outcome->code = error_protocol_code(ERROR_CRASH);
     buf_printf(a->outcome->value, "what apply returned cannot be encoded: result%s: %s", error.path, error.reason);
-    script_log(s, LOG_ERROR, slice_of(a->outcome->value->data + begin, a->outcome->value->len - begin));
+    struct slice text = slice_of(a->outcome->value->data + begin, a->outcome->value->len - begin);
+    struct position where = {""};
+    lua_rawgeti(L, LUA_REGISTRYINDEX, a->group->apply_ref);
+    mistakes_locate_function(L, -1, &where);
+    mistakes_report(s, SCRIPT_UNSENDABLE, &where, "%.*s", (int)text.len, text.ptr);
+    script_log(s, LOG_ERROR, text);
   }
   return 0;
 }

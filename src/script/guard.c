@@ -77,10 +77,7 @@ struct guarded_table {
   size_t count;
 };
 
-#define PLACE(prefix, guards)                                                                                                              \
-  {                                                                                                                                        \
-    prefix, guards, sizeof(guards) / sizeof *(guards)                                                                                      \
-  }
+#define PLACE(prefix, guards) {prefix, guards, sizeof(guards) / sizeof *(guards)}
 
 enum {
   IN_OS,

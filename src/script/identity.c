@@ -29,7 +29,9 @@ static int index_module(lua_State *L)
   struct script *s = script_of(L);
   const char *key = lua_type(L, 2) == LUA_TSTRING ? lua_tostring(L, 2) : "";
   bool all = strcmp(key, "ids") == 0;
-  if (!s->initialized || !(all || strcmp(key, "peers") == 0)) {
+  bool is_list = all || strcmp(key, "peers") == 0;
+  if (!s->initialized || !is_list) {
+    mistakes_note_missing(L, "vortex", key, is_list || strcmp(key, "id") == 0 ? &s->early : &s->missing);
     return 0;
   }
   push_members(L, s, all);

@@ -11,6 +11,7 @@
  *   read_check.c  checks that functions given to raft:read do not change the state
  *   guard.c       functions that state machines must not call; guard_modules.c: luv and cjson; guard_texts.c: texts with addresses
  *   errors.c      error objects
+ *   mistakes.c    the script's line and the likely cause of a mistake
  *   encode.c, decode.c   the codec between JSON text and Lua values (codec.h)
  *   state_encode.c, state_decode.c   the typed encoding of states (state_codec.h)
  *   stdlib.c       print, io.write and os.exit, which must not disturb the protocol on stdout
@@ -40,6 +41,18 @@
 
 #define MESSAGE_MT "vortex.message"
 #define TIMER_MT   "vortex.timer"
+
+/* A line of the script, "service.lua:3"; "" = not known. */
+struct position {
+  char text[LUA_IDSIZE + 16];
+};
+
+/* A field that was nil when the script read it. It may explain a later error. */
+struct missing_field {
+  char name[64]; /* "vortex.onn"; "" = none */
+  struct position position;
+  unsigned call; /* script.calls at that time */
+};
 
 /* ---- operations of the node: the tag of each points to one of these ---- */
 
@@ -94,10 +107,10 @@ struct task {
   lua_State *co;
   void *subject; /* the msg or the timer in slot 1, or NULL */
   uint64_t token;
-  uint64_t id;       /* number known to scripts through core.task(); 0 = not requested yet */
-  struct task *next; /* in the queue or in the pool */
-  struct task *all;  /* list of all tasks */
-  char origin[96];   /* source position of the spawn call */
+  uint64_t id;            /* number known to scripts through core.task(); 0 = not requested yet */
+  struct task *next;      /* in the queue or in the pool */
+  struct task *all;       /* list of all tasks */
+  struct position origin; /* of the spawn call */
 };
 
 /* A handler registered by the script. */
@@ -106,6 +119,7 @@ struct handler {
   struct buf ok; /* JSON: "type":"<type>_ok" */
   char *name;    /* owned */
   bool warned;   /* the warning about unanswered requests of this type was logged */
+  struct position position;
 };
 
 struct script_field; /* encode.c */
@@ -199,6 +213,11 @@ struct script {
   bool warnings_off;
   struct buf written; /* io.write: an unfinished line */
 
+  /* mistakes */
+  struct missing_field missing; /* the latest field of vortex or of a msg that does not exist */
+  struct missing_field early;   /* id, ids or peers, read before init */
+  struct dict globals;          /* names of the globals assigned so far; only with config.mistake */
+
   /* limits */
   uint64_t call_used; /* instructions run in the current call from the node */
   bool call_over;     /* the current call was stopped: all further Lua code in it raises */
@@ -233,8 +252,9 @@ void task_complete(struct script *s, struct task *t, int status, const struct no
 /* Frees all tasks. The Lua state must be closed already. */
 void task_free_all(struct script *s);
 
-/* Logs the error on top of the main stack with the task's traceback and the position of its spawn. `what` names the failed function. */
-void task_log_error(struct script *s, struct task *t, const char *what);
+/* Logs and reports the error on top of the main stack, and pushes its text. `what` names the failed function. `where` counts if the task's
+ * stack has no line of the script. */
+void task_log_error(struct script *s, struct task *t, const char *what, struct position where);
 
 /* Yields the task that runs on L, with an empty stack, until its operation ends. Use as: return task_wait(…). */
 int task_wait(lua_State *L, struct task *t, enum task_wait wait);
@@ -308,12 +328,37 @@ void errors_open(struct script *s);
 void errors_push(lua_State *L, long long code, const char *name, struct slice text, bool remote);
 void errors_push_code(lua_State *L, int error, bool remote);
 
+bool errors_is_object(lua_State *L, int index);
+
 /* Whether the value is an error object; if so, reads its fields. `text` is borrowed from the object. */
 bool errors_get(lua_State *L, int index, long long *code, bool *remote, struct slice *text);
 
 int errors_raise(lua_State *L); /* Lua: error(code | name | err, text) */
 int errors_new(lua_State *L);   /* Lua: error_new(code | name, text, fields) */
 int errors_is(lua_State *L);    /* Lua: is_error(v) */
+
+/* ---- mistakes.c ---- */
+
+/* Finds the innermost line of the script on L's stack. Returns its level, or -1 with *out unchanged. */
+int mistakes_locate(lua_State *L, struct position *out);
+
+/* Finds the first line of the function at `index`; for a function of the library, the script's current line. */
+void mistakes_locate_function(lua_State *L, int index, struct position *out);
+
+/* Pass a mistake to script_config.mistake. `message` is the text of an error in the function `what`. */
+void mistakes_report(struct script *s, enum script_mistake_kind kind, const struct position *where, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+void mistakes_report_error(struct script *s, enum script_mistake_kind kind, const struct position *where, const char *what,
+                           const char *message);
+
+/* For an __index function that returns nil: stores the field in *out, if the script itself has read it. */
+void mistakes_note_missing(lua_State *L, const char *owner, const char *key, struct missing_field *out);
+
+/* Pushes and returns the text of the error on top of L's stack, with the script's line and the likely cause. `co` has raised it: a task's
+ * coroutine, or L itself if the caller is a message handler of lua_pcall. Updates *where as mistakes_locate does. */
+const char *mistakes_explain(lua_State *L, lua_State *co, struct position *where);
+
+void mistakes_watch_globals(lua_State *L);
 
 /* ---- others ---- */
 
@@ -342,7 +387,7 @@ int api_open(lua_State *L); /* lua_CFunction: vortex.core */
 void stdlib_open(struct script *s);
 void stdlib_flush(struct script *s); /* logs text given to io.write without a final newline */
 
-/* Pushes a value as text and returns it, like luaL_tolstring, but never raises: errors in __tostring are caught. */
+/* Pushes a value as text and returns it, like luaL_tolstring, but never raises, and shows a table as JSON, not as an address. */
 const char *script_tostring(lua_State *L, int index, size_t *len);
 
 /* Encodes the body at `index` into a separate buffer, since a line must not be begun for a body that cannot be encoded. Returns it, or

@@ -42,6 +42,16 @@ static struct slice message_body(const struct message *m)
   return slice_of(request_of(m)->text + m->body_at, m->body_len);
 }
 
+static struct position handler_position(const struct message *m)
+{
+  return m->handler != NULL ? m->handler->position : (struct position){""};
+}
+
+static const char *handler_name(const struct message *m)
+{
+  return m->handler != NULL ? m->handler->name : "message";
+}
+
 static struct message *push_message(struct script *s, lua_State *L, const struct node_message *in, struct handler *handler)
 {
   size_t size = sizeof(struct message) + node_request_size(in) + in->type.len + in->body.len + 1;
@@ -116,7 +126,10 @@ static int answer(struct script *s, lua_State *L, int msg_index, struct message 
   const char *wrong = request_of(m)->answered || request_of(m)->msg_id_len == 0 ? NULL : complaint(s, L, msg_index, m, reply_index);
   if (wrong != NULL) {
     struct slice type = message_type(m);
-    node_log(s->node, LOG_ERROR, "check: the reply to \"%.*s\" would be refused: %s", (int)type.len, type.ptr, wrong);
+    struct position where = handler_position(m);
+    mistakes_locate(L, &where);
+    node_log(s->node, LOG_ERROR, "check: the reply to \"%.*s\" would be refused: %s\n\t(at %s)", (int)type.len, type.ptr, wrong,
+             where.text);
     answer_error(s, m, error_protocol_code(ERROR_CRASH), slice_of(wrong, strlen(wrong)));
     lua_settop(L, top);
     return 0;
@@ -210,7 +223,9 @@ static int message_index(lua_State *L)
   } else {
     lua_rawgeti(L, LUA_REGISTRYINDEX, script_of(L)->message_mt_ref);
     lua_pushvalue(L, 2);
-    lua_rawget(L, -2);
+    if (lua_rawget(L, -2) == LUA_TNIL) {
+      mistakes_note_missing(L, "msg", key, &script_of(L)->missing);
+    }
   }
   return 1;
 }
@@ -239,8 +254,12 @@ static int message_gc(lua_State *L)
   if (!request_of(m)->answered && m->handler != NULL && !m->handler->warned) {
     m->handler->warned = true;
     node_log(s->node, LOG_WARN,
-             "a request of type \"%s\" ended unanswered: its handler returned nothing and nobody called msg:reply (said once per type)",
-             m->handler->name);
+             "a request of type \"%s\" ended unanswered: its handler returned nothing and nobody called msg:reply (%s; said once per type)",
+             m->handler->name, m->handler->position.text);
+    mistakes_report(
+        s, SCRIPT_UNANSWERED, &m->handler->position,
+        "the handler for \"%s\" returned nothing, and the request ended unanswered: return a table ({} is enough) or call msg:reply",
+        m->handler->name);
   }
   return 0;
 }
@@ -293,6 +312,29 @@ void message_collect(struct script *s)
 
 /* ---- the handler's task ---- */
 
+/* The handler's result cannot be sent. Its return statement has left the stack, so the error names the handler's first line. Pops the
+ * reason from the main stack. */
+static void reject_result(struct script *s, struct message *m)
+{
+  struct position where = handler_position(m);
+  const char *reason = lua_tostring(s->L, -1);
+  const char *text = lua_pushfstring(s->L, "%s%s%s", where.text, where.text[0] != '\0' ? ": " : "", reason);
+  mistakes_report(s, SCRIPT_UNSENDABLE, &where, "%s", reason);
+  node_log(s->node, LOG_ERROR, "error in the handler for \"%s\": %s", handler_name(m), text);
+  answer_error(s, m, error_protocol_code(ERROR_CRASH), slice_of(text, strlen(text)));
+  lua_pop(s->L, 2);
+}
+
+static void warn_of_second_reply(struct script *s, const struct message *m)
+{
+  static const char text[] = "returned a reply to a request that was answered or forwarded already";
+  struct position where = handler_position(m);
+  mistakes_report(s, SCRIPT_UNSENDABLE, &where, "the handler for \"%s\" %s", handler_name(m), text);
+  if (node_may_warn(s->node)) {
+    node_log(s->node, LOG_WARN, "a handler for \"%s\" %s (%s)", handler_name(m), text, where.text);
+  }
+}
+
 void message_finish(struct script *s, struct task *t)
 {
   struct message *m = t->subject;
@@ -306,19 +348,16 @@ void message_finish(struct script *s, struct task *t)
     codec_error_init(&error);
     int result = answer(s, L, 1, m, 2, &error);
     if (result == UNENCODABLE) {
-      lua_pushfstring(s->L, "reply to \"%s\": %s: %s", m->handler != NULL ? m->handler->name : "message", error.path, error.reason);
-      message_fail(s, t);
-      lua_pop(s->L, 1);
-    } else if (result == ERROR_ANSWERED && node_may_warn(s->node)) {
-      node_log(s->node, LOG_WARN, "a handler for \"%s\" returned a reply to a request that was answered or forwarded already",
-               m->handler != NULL ? m->handler->name : "message");
+      lua_pushfstring(s->L, "reply to \"%s\": %s: %s", handler_name(m), error.path, error.reason);
+      reject_result(s, m);
+    } else if (result == ERROR_ANSWERED) {
+      warn_of_second_reply(s, m);
     }
   } else if (type == LUA_TNIL || type == LUA_TNONE) {
     warn_when_unanswered(s, L, m);
   } else {
     lua_pushfstring(s->L, "a handler returns a table (the reply) or nil, not a %s", lua_typename(L, type));
-    message_fail(s, t);
-    lua_pop(s->L, 1);
+    reject_result(s, m);
   }
 }
 
@@ -329,7 +368,7 @@ void message_fail(struct script *s, struct task *t)
   long long code = error_protocol_code(ERROR_CRASH);
   bool remote = false;
   struct slice text = {0};
-  const char *name = m->handler != NULL ? m->handler->name : "message";
+  const char *name = handler_name(m);
   if (errors_get(L, -1, &code, &remote, &text) && !remote) {
     node_log(s->node, LOG_DEBUG, "request \"%s\" answered with error %lld: %.*s", name, code, (int)text.len, text.ptr);
     answer_error(s, m, code, text);
@@ -337,10 +376,10 @@ void message_fail(struct script *s, struct task *t)
   }
   struct buf what = {0};
   buf_printf(&what, "the handler for \"%s\"%c", name, '\0');
-  task_log_error(s, t, what.data);
+  task_log_error(s, t, what.data, handler_position(m));
   buf_free(&what);
   size_t len;
-  const char *message = script_tostring(L, -1, &len);
+  const char *message = lua_tolstring(L, -1, &len);
   answer_error(s, m, error_protocol_code(ERROR_CRASH), slice_of(message, len));
   lua_pop(L, 1);
 }

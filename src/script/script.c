@@ -2,8 +2,10 @@
  * script_turn, so that limits, the collector and the watchdog see each call from the node as one unit. */
 #include "script/script.h"
 
+#include <limits.h>
 #include <lualib.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "script/codec.h"
 #include "script/guard.h"
@@ -35,10 +37,30 @@ lua_State *script_lua(struct script *s)
   return s->L;
 }
 
-/* Lua: (value) -> text */
+/* Pushes the table at 1 as JSON. If it cannot be encoded, its field `message` or `text` is the next best thing. */
+static void push_table_text(lua_State *L)
+{
+  struct script *s = script_of(L);
+  struct codec_error error;
+  codec_error_init(&error);
+  buf_clear(&s->encoded);
+  if (codec_encode(s, L, 1, &s->encoded, &error) == 0) {
+    lua_pushlstring(L, s->encoded.data, s->encoded.len);
+  } else if (lua_getfield(L, 1, "message") != LUA_TSTRING && lua_getfield(L, 1, "text") != LUA_TSTRING) {
+    lua_pushliteral(L, "a table that cannot be shown as JSON");
+  }
+}
+
+/* Lua: (value) -> text. An address tells a client nothing, and as the result of apply it would differ between replicas. */
 static int to_text(lua_State *L)
 {
-  luaL_tolstring(L, 1, NULL);
+  if (lua_type(L, 1) < LUA_TTABLE || luaL_getmetafield(L, 1, "__tostring") != LUA_TNIL) {
+    luaL_tolstring(L, 1, NULL);
+  } else if (lua_istable(L, 1)) {
+    push_table_text(L);
+  } else {
+    lua_pushfstring(L, "a %s", luaL_typename(L, 1));
+  }
   return 1;
 }
 
@@ -143,6 +165,9 @@ struct script *script_new(const struct script_config *config)
   /* After config.open, so that the host's libraries are guarded, too. */
   guard_libraries(s);
   collector_open(s);
+  if (config->mistake != NULL) {
+    mistakes_watch_globals(L);
+  }
   return s;
 }
 
@@ -158,6 +183,7 @@ static void free_rest(struct script *s)
     free(h);
   }
   dict_free(&s->handlers);
+  dict_free(&s->globals);
   map_free(&s->by_id);
   map_free(&s->by_thread);
   free(s->fields);
@@ -172,6 +198,7 @@ static void free_rest(struct script *s)
 void script_free(struct script *s)
 {
   if (s != NULL) {
+    s->config.mistake = NULL; /* lua_close finalises the requests that the script still meant to answer */
     lua_close(s->L);
     free_rest(s);
   }
@@ -211,8 +238,8 @@ static void end_call(struct script *s)
 
 static int traceback(lua_State *L)
 {
-  const char *message = script_tostring(L, 1, NULL);
-  luaL_traceback(L, L, message, 1);
+  struct position where = {""};
+  luaL_traceback(L, L, mistakes_explain(L, L, &where), 1);
   return 1;
 }
 
@@ -243,6 +270,13 @@ static void prefix_path(lua_State *L, const char *field, struct slice folder, co
   lua_setfield(L, -3, field);
   lua_pop(L, 2);
   buf_free(&text);
+}
+
+/* Lets `require` look in the folder of this file first. */
+static void search_beside(lua_State *L, const char *path)
+{
+  prefix_path(L, "path", folder_of(path), "%/?.lua;%/?/init.lua;");
+  prefix_path(L, "cpath", folder_of(path), "%/?.so;");
 }
 
 /* Sets the global `arg` and pushes the script's arguments. Returns their number. */
@@ -299,9 +333,12 @@ static int run_main(lua_State *L)
 int script_load(struct script *s, struct buf *message)
 {
   lua_State *L = s->L;
-  struct slice folder = folder_of(s->config.path);
-  prefix_path(L, "path", folder, "%/?.lua;%/?/init.lua;");
-  prefix_path(L, "cpath", folder, "%/?.so;");
+  struct stat file;
+  char target[PATH_MAX];
+  if (lstat(s->config.path, &file) == 0 && S_ISLNK(file.st_mode) && realpath(s->config.path, target) != NULL) {
+    search_beside(L, target);
+  }
+  search_beside(L, s->config.path);
   /* Loaded without a traceback: an error here concerns the command line (--check), not the script. */
   lua_getglobal(L, "require");
   lua_pushliteral(L, "vortex");

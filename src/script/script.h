@@ -18,6 +18,20 @@
 
 #define SCRIPT_TASKS_MAX 10000 /* limit of live tasks; beyond it, requests are answered with error 11 and spawn raises */
 
+enum script_mistake_kind {
+  SCRIPT_UNANSWERED,  /* a handler returned nothing, and the script has dropped the msg. Once per type */
+  SCRIPT_RAISED,      /* an uncaught Lua error in a task or in a state machine function */
+  SCRIPT_CALL_FAILED, /* an uncaught error object that is no handler's answer, such as a timeout: to be expected under faults */
+  SCRIPT_GLOBAL,      /* a global variable was created after on_init. Once per name */
+  SCRIPT_UNSENDABLE,  /* a handler's result cannot be sent */
+};
+
+struct script_mistake {
+  enum script_mistake_kind kind;
+  const char *where; /* "service.lua:3"; "" = not known */
+  const char *text;  /* without the position; not escaped */
+};
+
 struct script_config {
   const char *path;        /* the script's file; also determines package.path and arg[0]. Borrowed for the script's life. */
   const char *name;        /* the script's name in tracebacks; NULL = path */
@@ -44,6 +58,11 @@ struct script_config {
   /* Receives log lines while there is no node. NULL = they are dropped. */
   void (*log)(void *arg, enum log_level level, struct slice text);
   void *log_arg;
+
+  /* Receives likely mistakes of the script; borrows m, and must not run the script's Lua. With it, the table of globals has a metatable.
+   * May be NULL. */
+  void (*mistake)(void *arg, const struct script_mistake *m);
+  void *mistake_arg;
 
   /* Called with the main thread once the standard libraries are open, to add the host's libraries. May be NULL. */
   void (*open)(lua_State *L, void *arg);
@@ -91,6 +110,9 @@ void script_report(struct script *s, lua_State *L, const char *where);
 
 /* Appends a hash of the script's file and of the modules it has loaded, so that cluster members can compare them. Reads the files again. */
 void script_hash(struct script *s, struct buf *out);
+
+/* File and first line of the handler for a type, "service.lua:3"; NULL = there is none. Borrowed for the script's life. */
+const char *script_handler_position(const struct script *s, struct slice type);
 
 /* The main thread of the Lua state. */
 lua_State *script_lua(struct script *s);

@@ -37,7 +37,7 @@ struct task *task_new(struct script *s, enum task_role role)
   t->raise = false;
   t->out_of_memory = false;
   t->subject = NULL;
-  t->origin[0] = '\0';
+  t->origin.text[0] = '\0';
   t->next = NULL;
   s->live++;
   lua_pushnil(t->co);
@@ -78,13 +78,18 @@ void task_free_all(struct script *s)
   }
 }
 
-void task_log_error(struct script *s, struct task *t, const char *what)
+void task_log_error(struct script *s, struct task *t, const char *what, struct position where)
 {
   lua_State *L = s->L;
-  if (s->call_over) { /* otherwise the hook that stopped it has logged it */
+  bool is_object = errors_is_object(L, -1);
+  const char *message = is_object || t->out_of_memory ? script_tostring(L, -1, NULL) : mistakes_explain(L, t->co, &where);
+  if (s->call_over) { /* the hook that stopped it has logged it */
     return;
   }
-  const char *message = script_tostring(L, -1, NULL);
+  if (node_state(s->node) == NODE_RUNNING || !is_object) { /* all calls fail while the node stops */
+    mistakes_locate(t->co, &where);
+    mistakes_report_error(s, is_object ? SCRIPT_CALL_FAILED : SCRIPT_RAISED, &where, what, message);
+  }
   struct buf text = {0};
   if (t->out_of_memory) {
     lua_pushnil(L);
@@ -97,12 +102,12 @@ void task_log_error(struct script *s, struct task *t, const char *what)
       buf_printf(&text, "\n%s", lua_tostring(L, -1));
     }
   }
-  if (t->origin[0] != '\0') {
-    buf_printf(&text, "\n\t(spawned at %s)", t->origin);
+  if (t->origin.text[0] != '\0') {
+    buf_printf(&text, "\n\t(spawned at %s)", t->origin.text);
   }
   node_log_text(s->node, LOG_ERROR, buf_slice(&text));
   buf_free(&text);
-  lua_pop(L, 2);
+  lua_pop(L, 1);
 }
 
 static void init_ended(struct script *s, bool failed)
@@ -145,7 +150,9 @@ static void returned(struct script *s, struct task *t)
 static void reset(struct script *s, struct task *t)
 {
   lua_State *L = s->L;
-  if (lua_resetthread(t->co) != LUA_OK) { /* also returns the original error */
+  int status = lua_resetthread(t->co);
+  t->out_of_memory |= status == LUA_ERRMEM;
+  if (status != LUA_OK) { /* also returns the original error */
     lua_xmove(t->co, L, 1);
     if (!lua_rawequal(L, -1, -2) && !s->call_over) {
       node_log(s->node, LOG_ERROR, "error in a __close metamethod: %s", script_tostring(L, -1, NULL));
@@ -174,31 +181,37 @@ static bool cut_short(struct script *s)
 static void raised(struct script *s, struct task *t)
 {
   luaL_checkstack(s->L, 16, "error");
+  int error = lua_gettop(s->L);
   switch (t->role) {
   case ROLE_HANDLER:
     message_fail(s, t);
     break;
   case ROLE_TIMER:
-    task_log_error(s, t, "a timer");
+    task_log_error(s, t, "a timer", t->origin);
     timer_finish(s, t->subject);
     break;
   case ROLE_INIT:
     if (cut_short(s)) {
       node_log(s->node, LOG_INFO, "on_init did not end before the node");
     } else {
-      task_log_error(s, t, "on_init");
+      task_log_error(s, t, "on_init", t->origin);
       init_ended(s, true);
     }
     break;
   case ROLE_SPAWNED:
-    task_log_error(s, t, "a spawned task");
+    task_log_error(s, t, "a spawned task", t->origin);
     break;
   }
+  lua_settop(s->L, error);
   reset(s, t);
   lua_pop(s->L, 1);
   release(s, t);
   if (s->call_over) {
     renew(s, t);
+  }
+  /* The task's garbage fills the memory. Lua 5.4.7 does not collect it when a stack must grow, so the next task would fail, too. */
+  if (t->out_of_memory) {
+    lua_gc(s->L, LUA_GCCOLLECT);
   }
 }
 

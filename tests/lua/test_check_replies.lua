@@ -13,6 +13,8 @@ local function reason(workload, request_type, reply)
   return check_replies.checker(workload)(request_type, { type = request_type }, core.decode(reply))
 end
 
+local CURE = " (an empty table is sent as {}: write vortex.array(t))"
+
 -- Verdicts of Maelstrom's own schemas: workload, request, reply, and what is wrong with it (nil: nothing).
 local VERDICTS = {
   { "echo", "echo", '{"type":"echo_ok","echo":{"a":[null]}}' },
@@ -38,7 +40,7 @@ local VERDICTS = {
   { "unique-ids", "generate", '{"type":"generate_ok"}', "generate_ok.id: missing" },
   { "broadcast", "read", '{"type":"read_ok","messages":[]}' },
   { "broadcast", "read", '{"type":"read_ok","messages":null}' },
-  { "broadcast", "read", '{"type":"read_ok","messages":{}}', "read_ok.messages: expected an array, got an object" },
+  { "broadcast", "read", '{"type":"read_ok","messages":{}}', "read_ok.messages: expected an array, got an object" .. CURE },
   { "broadcast", "read", '{"type":"read_ok"}', "read_ok.messages: missing" },
   { "broadcast", "broadcast", '{"type":"broadcast_ok"}' },
   { "broadcast", "topology", '{"type":"topology_ok","ok":true}', "topology_ok.ok: no such field in this reply" },
@@ -53,7 +55,7 @@ local VERDICTS = {
   { "kafka", "poll", '{"type":"poll_ok","msgs":[]}', "poll_ok.msgs: expected an object, got an array" },
   { "kafka", "poll", '{"type":"poll_ok","msgs":null}', "poll_ok.msgs: expected an object, got null" },
   { "kafka", "poll", '{"type":"poll_ok","msgs":{"k":[]}}' },
-  { "kafka", "poll", '{"type":"poll_ok","msgs":{"k":{}}}', "poll_ok.msgs.k: expected an array, got an object" },
+  { "kafka", "poll", '{"type":"poll_ok","msgs":{"k":{}}}', "poll_ok.msgs.k: expected an array, got an object" .. CURE },
   { "kafka", "poll", '{"type":"poll_ok","msgs":{"k":[[0,9],[1,null]]}}' },
   {
     "kafka",
@@ -88,7 +90,7 @@ local VERDICTS = {
     "txn-list-append",
     "txn",
     '{"type":"txn_ok","txn":[["r",1,{}]]}',
-    "txn_ok.txn[1][3]: expected an array, got an object",
+    "txn_ok.txn[1][3]: expected an array, got an object" .. CURE,
   },
   {
     "txn-list-append",

@@ -43,7 +43,7 @@ TEST_IN(setup, teardown, test_errors_of_apply_are_results)
   expect(w, "\"type\":\"add\",\"fail\":0", "\"code\":13");
   expect(w, "\"type\":\"add\",\"raise\":\"boom\"", ":6: boom\"");
   expect_part(&w->env.log, "error in apply: ");
-  expect(w, "\"type\":\"add\",\"raise\":{}", "\"code\":13,\"text\":\"table: ");
+  expect(w, "\"type\":\"add\",\"raise\":{}", "\"code\":13,\"text\":\"{}\"");
   expect(w, "\"type\":\"add\",\"bad\":true",
          "\"code\":13,\"text\":\"what apply returned cannot be encoded: result.deep[1]: a function cannot be encoded\"");
   expect(w, "\"type\":\"add\",\"by\":1", "\"n\":1");
