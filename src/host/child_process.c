@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/memory.h"
+#include "host/fds.h"
 #include "host/worker_thread.h"
 
 enum {
@@ -56,18 +57,6 @@ static void close_others(int fd)
   }
 }
 
-static void write_all(struct slice bytes)
-{
-  while (bytes.len > 0) {
-    ssize_t n = write(0, bytes.ptr, bytes.len);
-    if (n > 0) {
-      bytes = slice_of(bytes.ptr + n, bytes.len - (size_t)n);
-    } else if (n == 0 || errno != EINTR) {
-      _exit(1);
-    }
-  }
-}
-
 /* Restores the default handlers: those of the parent would wake its loop. */
 static void forget_signals(void)
 {
@@ -90,9 +79,7 @@ static void be_child(int fd, size_t about, node_child_fn make, void *arg)
   (void)!nice(CHILD_NICE);
   struct outcome outcome = {.error = make(arg, &out)};
   outcome.len = out.len;
-  write_all(slice_of((const char *)&outcome, sizeof outcome));
-  write_all(slice_of(out.data, (size_t)outcome.len));
-  _exit(0);
+  _exit(fds_write_all(0, &outcome, sizeof outcome) && fds_write_all(0, out.data, out.len) ? 0 : 1);
 }
 
 /* ---- on the thread ---- */
