@@ -27,10 +27,9 @@ endfunction()
 # vortex_embed_library(MODULE FOLDER): the Lua files below FOLDER, as source.
 #
 # Source, not bytecode: tracebacks keep their lines and the binary does not depend on a Lua release. `vortex/kv.lua` becomes the module
-# "vortex.kv" with the chunk name "@vortex/kv.lua". Files whose name begins with "_" (editor annotations) stay out.
+# "vortex.kv" with the chunk name "@vortex/kv.lua".
 function(vortex_embed_library module folder)
   file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*.lua)
-  list(FILTER files EXCLUDE REGEX "(^|/)_[^/]*\\.lua$")
   list(SORT files)
   vortex_embed_files(${module} script_library script/library.h ${folder} ${files})
 endfunction()
