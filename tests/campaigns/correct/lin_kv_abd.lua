@@ -16,6 +16,12 @@ local TRIES = 6
 local registers = {} -- key -> { time, value }: the newest write that we have heard of
 local locks = {}     -- key -> the writer's lock
 
+local abd = {} -- the parts that services in ../broken replace
+
+function abd.quorum()
+  return #vortex.ids // 2 + 1
+end
+
 local function owner_of(key)
   return vortex.ids[math.tointeger(key) % #vortex.ids + 1]
 end
@@ -24,7 +30,7 @@ end
 local function ask_majority(body)
   local replies, err
   for _ = 1, TRIES do
-    replies, err = vortex.try_rpc_all(vortex.ids, body, { need = #vortex.ids // 2 + 1, timeout = TRY_TIMEOUT })
+    replies, err = vortex.try_rpc_all(vortex.ids, body, { need = abd.quorum(), timeout = TRY_TIMEOUT })
     if replies then
       return replies
     end
@@ -52,6 +58,8 @@ local function store(key, register)
   ask_majority { type = "store", key = key, time = register.time, value = register.value }
 end
 
+abd.write_back = store
+
 vortex.on("read", function(msg)
   local key, newest = msg.body.key, { time = 0 }
   for _, reply in vortex.sorted_pairs(ask_majority { type = "fetch", key = key }) do
@@ -62,7 +70,7 @@ vortex.on("read", function(msg)
   if newest.time == 0 then
     vortex.error "key-does-not-exist"
   end
-  store(key, newest)
+  abd.write_back(key, newest)
   return { value = newest.value }
 end)
 
@@ -88,3 +96,5 @@ vortex.on({ "write", "cas" }, function(msg)
   store(key, registers[key])
   return {}
 end)
+
+return abd

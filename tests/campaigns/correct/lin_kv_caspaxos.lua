@@ -24,9 +24,15 @@ vortex.on_init(function()
   end
 end)
 
+local paxos = {} -- the part that a service in ../broken replaces
+
+function paxos.ballot(number, place)
+  return number * #vortex.ids + place - 1
+end
+
 local function next_ballot()
   round = round + 1
-  return round * #vortex.ids + me - 1
+  return paxos.ballot(round, me)
 end
 
 local function register_of(msg)
@@ -96,3 +102,5 @@ vortex.on({ "read", "write", "cas" }, function(msg)
   end
   vortex.error("temporarily-unavailable", "no majority has promised")
 end)
+
+return paxos
