@@ -49,14 +49,27 @@ function T.test_a_client_begins_at_the_committed_offsets_and_goes_on_from_what_i
   lu.assertEquals(lab:next_of(0, "poll").offsets, { [keys[1]] = 10 })
 end
 
-function T.test_every_error_ends_a_client()
+function T.test_only_an_unknown_outcome_ends_a_client()
   for _, request_type in ipairs { "send", "poll", "list_committed_offsets" } do
-    local lab = open()
-    lab:next_of(1, request_type)
-    lab:fail(1, 11)
-    lu.assertEquals(lab:last().type, "info")
-    lu.assertEquals(lab.left, { 1 })
+    for _, code in ipairs { 11, 13 } do
+      local lab = open()
+      lab:next_of(1, request_type)
+      lab:fail(1, code)
+      local unknown = code == 13 and request_type ~= "list_committed_offsets"
+      lu.assertEquals({ lab:last().type, lab.left }, unknown and { "info", { 1 } } or { "fail", {} })
+    end
   end
+end
+
+function T.test_a_refused_commit_fails_the_poll_and_skips_its_messages()
+  local lab = open()
+  local key = lab:next_of(0, "list_committed_offsets").keys[1]
+  lab:answer(0, { type = "list_committed_offsets_ok", offsets = { [key] = 7 } })
+  lab:next_of(0, "poll")
+  lab:answer(0, { type = "poll_ok", msgs = { [key] = { { 7, "a" } } } })
+  lab:fail(0, 11)
+  lu.assertEquals(lab:last().type, "fail")
+  lu.assertEquals(lab:next_of(0, "poll").offsets, { [key] = 8 })
 end
 
 -- Answers every request of the client's operation as a service with these logs would.

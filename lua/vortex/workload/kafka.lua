@@ -13,8 +13,7 @@ local M = {
   replies = schema.workloads["kafka"],
   operations = { send = true, poll = true, txn = true, assign = true, subscribe = true, crash = true, ["debug-topic-partitions"] = true },
   reusable = false,
-  crashes_on_error = true,
-  idempotent = {},
+  idempotent = { assign = true },
 }
 
 local array = core.array
@@ -145,12 +144,21 @@ local function advance(offsets, msgs)
   return last, is_new
 end
 
+-- Maelstrom's client fails the whole poll if its commit is refused, and stays behind the messages: its next poll skips them.
+local function commit(ask, offsets)
+  local ok, err = pcall(ask, { type = "commit_offsets", offsets = offsets })
+  if not ok then
+    local refused = core.is_error(err) and err.definite
+    error(refused and core.error_new(err.code, "commit_offsets was refused, so the poll's messages are skipped") or err, 0)
+  end
+end
+
 function perform.poll(op, ask, client)
   client.offsets = client.offsets or {}
   local msgs = ask({ type = "poll", offsets = core.object(client.offsets) }).msgs
   local last, is_new = advance(client.offsets, msgs)
   if next(last) ~= nil then
-    ask { type = "commit_offsets", offsets = last }
+    commit(ask, last)
   end
   for key, offset in pairs(last) do -- order-free
     raise(polled, key, offset)

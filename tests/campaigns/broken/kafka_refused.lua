@@ -1,8 +1,7 @@
 -- Logs in the linearizable store. A send that takes too long is refused with error 11, "temporarily unavailable", which says
--- for certain that nothing was sent; but the store has it in the end. Maelstrom's clients believe no error, so that only
--- --strict minds.
+-- for certain that nothing was sent; but the store has it in the end.
 --
---   vortex-lua test -w kafka --node-count 1 --concurrency 2n --rate 20 --latency 100 --latency-dist exponential --strict \
+--   vortex-lua test -w kafka --node-count 1 --concurrency 2n --rate 20 --latency 100 --latency-dist exponential \
 --     --seeds 5 tests/campaigns/broken/kafka_refused.lua
 -- convicted of: aborted read: message
 local vortex = require "vortex"
