@@ -5,15 +5,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/map.h"
+#include "base/utf8.h"
 #include "sim/random.h"
 #include "json/iter.h"
 #include "json/write.h"
 
-#define LWW_REPLICAS 3
+#define LWW_REPLICAS       3
+#define MAELSTROM_REPLICAS 2
+#define MAELSTROM_STATES   32
+#define SHOWN_BYTES        30 /* of a key or value in a sentence */
 
 /* A value of a key, and the number of the state that introduced it. */
 struct version {
@@ -58,6 +61,7 @@ struct services {
 };
 
 struct request {
+  struct slice client;
   struct slice type;
   struct slice key;
   struct slice value;
@@ -174,24 +178,54 @@ static struct effect run_on_newest(struct kv_store *s, const struct request *r)
   return effect;
 }
 
-static struct effect run_seq(struct service *seq, struct slice client, const struct request *r)
+static void append_shown(struct buf *out, const char *before, struct slice value)
+{
+  buf_append_str(out, before);
+  buf_append_slice(out, utf8_cut(value, SHOWN_BYTES));
+  buf_append_str(out, value.len > SHOWN_BYTES ? "…" : "");
+}
+
+/* Reports a request that met another value than the newest. NULL = the key has no value. */
+static void report_stale(struct service *s, const struct request *r, const struct version *met, const struct version *newest)
+{
+  const struct services_config *config = &s->all->config;
+  if (config->stale == NULL || newest == NULL || (met != NULL && slice_equal(buf_slice(&met->value), buf_slice(&newest->value)))) {
+    return;
+  }
+  struct buf *text = &s->all->line;
+  buf_clear(text);
+  append_shown(text, "answers the ", r->type);
+  append_shown(text, " of ", r->client);
+  append_shown(text, " from an old state: ", r->key);
+  append_shown(text, " was ", met != NULL ? buf_slice(&met->value) : SLICE("absent"));
+  append_shown(text, ", and is ", buf_slice(&newest->value));
+  config->stale(config->arg, s->endpoint.name, buf_slice(text));
+}
+
+static struct effect run_seq(struct service *seq, const struct request *r)
 {
   struct kv_store *s = &seq->stores[0];
-  uint64_t *seen = dict_get(&seq->seen, client);
+  uint64_t *seen = dict_get(&seq->seen, r->client);
   if (seen == NULL) {
     seen = calloc(1, sizeof *seen);
     if (seen == NULL) {
       abort();
     }
-    dict_put(&seq->seen, client, seen);
+    dict_put(&seq->seen, r->client, seen);
   }
-  uint64_t oldest = s->newest >= s->window ? s->newest - s->window + 1 : 0;
+  bool wraps = seq->all->config.seq_window == 0;
+  uint64_t oldest = !wraps && s->newest >= s->window ? s->newest - s->window + 1 : 0;
   oldest = *seen > oldest ? *seen : oldest;
   *seen = oldest + random_below(sim_random(seq->all->sim), s->newest - oldest + 1);
-  struct effect effect = effect_of(s, *seen, r);
-  if (changes(s, *seen, r, effect)) {
+  uint64_t state = s->newest - (s->newest - *seen) % s->window;
+  struct effect effect = effect_of(s, state, r);
+  if (changes(s, state, r, effect)) {
+    uint64_t before = s->newest;
     effect = run_on_newest(s, r);
+    s->newest += wraps && s->newest == before; /* Maelstrom appends a state even if the newest one stays as it is */
     *seen = s->newest;
+  } else {
+    report_stale(seq, r, find(s, r->key, state), find(s, r->key, s->newest));
   }
   return effect;
 }
@@ -213,7 +247,7 @@ static void lww_merge(struct kv_store *to, const struct kv_store *from)
 static void merge_by_time(struct service *lww)
 {
   struct services *all = lww->all;
-  if (all->config.lww_merge_ns == 0 || sim_now(all->sim) < all->next_merge_ns) {
+  if (all->config.lww_merge_ns == 0 || all->config.lww_merge_ns == LAB_LWW_NEVER || sim_now(all->sim) < all->next_merge_ns) {
     return;
   }
   for (int i = 1; i < LWW_REPLICAS; i++) {
@@ -225,13 +259,27 @@ static void merge_by_time(struct service *lww)
   all->next_merge_ns = sim_now(all->sim) + random_exponential(sim_random(all->sim), all->config.lww_merge_ns);
 }
 
+static const struct version *last_write(const struct service *lww, struct slice key)
+{
+  const struct version *last = NULL;
+  for (int i = 0; i < LWW_REPLICAS; i++) {
+    const struct version *v = find(&lww->stores[i], key, UINT64_MAX);
+    last = v != NULL && (last == NULL || v->state > last->state) ? v : last;
+  }
+  return last;
+}
+
 static struct effect run_lww(struct service *lww, const struct request *r)
 {
   struct sim *sim = lww->all->sim;
   struct request plain = *r;
   plain.create = false;
   merge_by_time(lww);
-  struct kv_store *s = &lww->stores[random_below(sim_random(sim), LWW_REPLICAS)];
+  unsigned replicas = lww->all->config.lww_merge_ns == LAB_LWW_NEVER ? MAELSTROM_REPLICAS : LWW_REPLICAS;
+  struct kv_store *s = &lww->stores[random_below(sim_random(sim), replicas)];
+  if (!slice_equal(r->type, SLICE("write"))) {
+    report_stale(lww, r, find(s, r->key, UINT64_MAX), last_write(lww, r->key));
+  }
   struct effect effect = effect_of(s, UINT64_MAX, &plain);
   if (effect.writes) {
     put(s, r->key, effect.value, ++lww->counter);
@@ -246,24 +294,11 @@ static struct effect run_lww(struct service *lww, const struct request *r)
 
 static bool read_request(const struct json_envelope *e, struct request *r)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  *r = (struct request){.type = e->type};
-  json_iter_init(&it, e->body);
-  while (json_iter_member(&it, &key, &value)) {
-    if (slice_equal(key, SLICE("key"))) {
-      r->key = value;
-    } else if (slice_equal(key, SLICE("value"))) {
-      r->value = value;
-    } else if (slice_equal(key, SLICE("from"))) {
-      r->from = value;
-    } else if (slice_equal(key, SLICE("to"))) {
-      r->to = value;
-    } else if (slice_equal(key, SLICE("create_if_not_exists"))) {
-      r->create = slice_equal(value, SLICE("true"));
-    }
-  }
+  struct slice create;
+  *r = (struct request){.client = e->src, .type = e->type};
+  json_find(e->body, {SLICE("key"), &r->key}, {SLICE("value"), &r->value}, {SLICE("from"), &r->from}, {SLICE("to"), &r->to},
+            {SLICE("create_if_not_exists"), &create});
+  r->create = slice_equal(create, SLICE("true"));
   return slice_equal(r->type, SLICE("read")) || (slice_equal(r->type, SLICE("write")) && r->value.len > 0) ||
          (slice_equal(r->type, SLICE("cas")) && r->from.len > 0 && r->to.len > 0);
 }
@@ -313,7 +348,7 @@ static void receive_kv(void *self, struct slice line, const struct json_envelope
   if (!read_request(e, &r)) {
     return; /* no reply, like Maelstrom */
   }
-  struct effect effect = s == &s->all->list[SEQ_KV]   ? run_seq(s, e->src, &r)
+  struct effect effect = s == &s->all->list[SEQ_KV]   ? run_seq(s, &r)
                          : s == &s->all->list[LWW_KV] ? run_lww(s, &r)
                                                       : run_on_newest(&s->stores[0], &r);
   answer(s, e, effect);
@@ -337,7 +372,7 @@ struct services *services_new(struct sim *sim, const struct services_config *con
   if (all == NULL) {
     abort();
   }
-  assert(config->seq_window >= 1);
+  unsigned window = config->seq_window > 0 ? config->seq_window : MAELSTROM_STATES;
   all->sim = sim;
   all->config = *config;
   for (int i = 0; i < SERVICES; i++) {
@@ -348,7 +383,7 @@ struct services *services_new(struct sim *sim, const struct services_config *con
     s->endpoint.receive = i == LIN_TSO ? receive_tso : receive_kv;
     snprintf(s->endpoint.name, sizeof s->endpoint.name, "%s", names[i]);
     for (int j = 0; j < LWW_REPLICAS; j++) {
-      s->stores[j].window = i == SEQ_KV ? config->seq_window : 1;
+      s->stores[j].window = i == SEQ_KV ? window : 1;
     }
     sim_join(sim, &s->endpoint);
   }

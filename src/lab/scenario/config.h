@@ -10,6 +10,7 @@
 #include "sim/sim.h"
 
 #define LAB_FAULTS_MAX 16
+#define LAB_LWW_NEVER  UINT64_MAX
 
 struct lab_pictures;
 struct lab_scenario;
@@ -45,8 +46,8 @@ struct lab_config {
   uint64_t service_min_ns;
   uint64_t service_max_ns;
   bool reorder_keys;
-  unsigned seq_window;   /* seq-kv: number of states that a read may return, at least 1 */
-  uint64_t lww_merge_ns; /* lww-kv: mean time between merges of its replicas */
+  unsigned seq_window;   /* seq-kv: number of states that a read may return; 0 = Maelstrom's seq-kv (lab/run/service.h) */
+  uint64_t lww_merge_ns; /* lww-kv: mean time between merges of its replicas, or LAB_LWW_NEVER */
 
   /* the load */
   const char *workload;
@@ -71,7 +72,7 @@ struct lab_config {
   enum lab_scenario_detail detail;
   bool exact;        /* count Lua instructions, which is slower; a turn above LAB_TURN_INSTRUCTIONS is an error of the script */
   uint64_t until_ns; /* ends the run at this time after the start of the load; 0 = run to the end */
-  const char *view;  /* "n2" or "n2:raft": node whose events are printed to stderr (lab/run/live_view.h); NULL = none */
+  const char *view;  /* "n1,n2:raft,seq-kv" or "all": whose events are printed to stderr (lab/run/live_view.h); NULL = none */
   bool color;        /* use colors for them */
   bool log_stderr, log_net_send, log_net_recv; /* print logs and messages to stderr during the run */
   bool journal;                                /* record all events in memory (lab/run/journal.h) */

@@ -12,6 +12,7 @@ enum type {
   TYPE_SMALL,
   TYPE_COUNT,
   TYPE_TIME, /* ns, written in ms */
+  TYPE_TIME_OR_NEVER,
   TYPE_REAL,
   TYPE_FLAG,
   TYPE_DISTRIBUTION,
@@ -25,10 +26,7 @@ static const struct field {
   size_t offset;
   uint64_t min, max; /* of numbers */
 } fields[] = {
-#define FIELD(name, type, member, min, max)                                                                                                \
-  {                                                                                                                                        \
-    name, type, offsetof(struct lab_config, member), min, max                                                                              \
-  }
+#define FIELD(name, type, member, min, max) {name, type, offsetof(struct lab_config, member), min, max}
     FIELD("workload", TYPE_TEXT, workload, 0, 0),
     FIELD("seed", TYPE_COUNT, seed, 0, UINT64_MAX),
     FIELD("nodes", TYPE_SMALL, nodes, 1, SIM_NODES_MAX),
@@ -41,8 +39,8 @@ static const struct field {
     FIELD("service_min_ms", TYPE_TIME, service_min_ns, 0, 0),
     FIELD("service_max_ms", TYPE_TIME, service_max_ns, 0, 0),
     FIELD("reorder_keys", TYPE_FLAG, reorder_keys, 0, 0),
-    FIELD("seq_kv_window", TYPE_SMALL, seq_window, 1, 1000000),
-    FIELD("lww_kv_merge_ms", TYPE_TIME, lww_merge_ns, 0, 0),
+    FIELD("seq_kv_window", TYPE_SMALL, seq_window, 0, 1000000),
+    FIELD("lww_kv_merge_ms", TYPE_TIME_OR_NEVER, lww_merge_ns, 0, 0),
     FIELD("rpc_timeout_ms", TYPE_TIME, rpc_timeout_ns, 0, 0),
     FIELD("late_reply_ms", TYPE_TIME, late_reply_ns, 0, 0),
     FIELD("topology", TYPE_TEXT, topology, 0, 0),
@@ -88,7 +86,12 @@ static void write_field(const struct lab_config *c, const struct field *f, struc
     buf_printf(out, "%llu", (unsigned long long)*(const uint64_t *)at);
     break;
   case TYPE_TIME:
-    scenario_write_time(out, *(const uint64_t *)at);
+  case TYPE_TIME_OR_NEVER:
+    if (*(const uint64_t *)at == LAB_LWW_NEVER && f->type == TYPE_TIME_OR_NEVER) {
+      buf_append_str(out, "\"never\"");
+    } else {
+      scenario_write_time(out, *(const uint64_t *)at);
+    }
     break;
   case TYPE_REAL:
     json_write_double(out, *(const double *)at);
@@ -125,6 +128,7 @@ void lab_scenario_apply(const struct lab_scenario *s, struct lab_config *config)
       [TYPE_SMALL] = sizeof(unsigned),
       [TYPE_COUNT] = sizeof(uint64_t),
       [TYPE_TIME] = sizeof(uint64_t),
+      [TYPE_TIME_OR_NEVER] = sizeof(uint64_t),
       [TYPE_REAL] = sizeof(double),
       [TYPE_FLAG] = sizeof(bool),
       [TYPE_DISTRIBUTION] = sizeof(enum sim_dist),
@@ -214,6 +218,9 @@ static bool read_field(struct reader *r, const struct field *f, struct slice val
     return reader_count(r, value, f->min, f->max, at);
   case TYPE_TIME:
     return reader_time(r, value, at);
+  case TYPE_TIME_OR_NEVER:
+    *(uint64_t *)at = LAB_LWW_NEVER;
+    return slice_equal(value, SLICE("\"never\"")) || reader_time(r, value, at);
   case TYPE_REAL:
     return reader_real(r, value, (double)f->min, (double)f->max, at);
   case TYPE_FLAG:

@@ -46,7 +46,7 @@ TEST(test_a_single_run_has_the_defaults_of_maelstrom)
   assert_string_equal(c.topology, "grid");
   assert_int_equal(c.max_txn_length, 4);
   assert_int_equal(c.max_writes_per_key, 16);
-  assert_int_equal(c.seq_window, 32);
+  assert_int_equal(c.seq_window, 0);
   assert_int_equal(c.fault_count, 0);
   assert_false(c.reorder_keys);
   o.base.workload = "echo";

@@ -64,6 +64,11 @@ static int open_with(void **state, struct services_config config)
 
 static int as_maelstrom(void **state)
 {
+  return open_with(state, (struct services_config){.lww_merge_ns = LAB_LWW_NEVER});
+}
+
+static int kinder(void **state)
+{
   return open_with(state, (struct services_config){.seq_window = 32});
 }
 
@@ -208,6 +213,33 @@ TEST_IN(as_maelstrom, teardown, test_seq_kv_remembers_32_states)
   assert_int_equal(newest, 99);
 }
 
+/* How often the second of two reads shows an older value, for a client that has missed this many writes. */
+static int steps_back(struct fixture *f, int missed)
+{
+  int count = 0;
+  int value = 0;
+  for (int round = 0; round < 40; round++) {
+    write_k(f, 1, "seq-kv", ++value);
+    for (int i = 0; i < missed; i++) {
+      write_k(f, 0, "seq-kv", ++value);
+    }
+    int first = read_k(f, 1, "seq-kv");
+    count += read_k(f, 1, "seq-kv") < first;
+  }
+  return count;
+}
+
+TEST_IN(as_maelstrom, teardown, test_seq_kv_goes_back_for_a_client_beyond_its_ring)
+{
+  assert_int_equal(steps_back(*state, 31), 0);
+  assert_in_range(steps_back(*state, 200), 8, 28);
+}
+
+TEST_IN(kinder, teardown, test_seq_kv_with_a_window_never_goes_back)
+{
+  assert_int_equal(steps_back(*state, 200), 0);
+}
+
 TEST_IN(always_fresh, teardown, test_a_seq_kv_of_one_state_is_always_fresh)
 {
   struct fixture *f = *state;
@@ -219,7 +251,7 @@ TEST_IN(always_fresh, teardown, test_a_seq_kv_of_one_state_is_always_fresh)
 
 /* ---- lww-kv ---- */
 
-TEST_IN(as_maelstrom, teardown, test_lww_kv_agrees_in_the_end)
+TEST_IN(kinder, teardown, test_lww_kv_agrees_in_the_end)
 {
   struct fixture *f = *state;
   bool stale = false;
@@ -255,6 +287,18 @@ static int count_reads(struct fixture *f, int value, int other)
     count += got == value;
   }
   return count;
+}
+
+TEST_IN(as_maelstrom, teardown, test_lww_kv_has_two_replicas_that_never_merge)
+{
+  struct fixture *f = *state;
+  int count = 0;
+  write_k(f, 0, "lww-kv", 1);
+  for (int i = 0; i < 10; i++) {
+    sim_run(f->sim, sim_now(f->sim) + 100000 * SIM_S);
+    count += count_reads(f, 1, -1);
+  }
+  assert_in_range(count, 260, 340);
 }
 
 /* One of three replicas has it, until all have. */
