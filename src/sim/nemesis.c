@@ -83,13 +83,14 @@ static void end(struct schedule *s)
 
 static void step(void *arg);
 
-/* Posts the beginning of the next period. The period's number is the key for everything that is drawn in it. */
+/* Posts the beginning of the next period. The period's number is the key for everything that is drawn in it. As with Jepsen's gen/stagger,
+ * the first step comes at once, and each further one up to two intervals later. */
 static void post_step(struct schedule *s)
 {
   struct sim_nemesis *n = s->nemesis;
-  uint64_t interval = n->config.interval_ns;
+  bool first = s->round == 0;
   sim_set_cause(n->sim, CAUSE_PERIOD, s->index, s->round++);
-  uint64_t length = random_between(sim_random(n->sim), (interval + 1) / 2, interval + interval / 2);
+  uint64_t length = first ? 0 : random_between(sim_random(n->sim), 1, 2 * n->config.interval_ns);
   s->event = sim_post(n->sim, sim_now(n->sim) + length, step, s, NULL);
 }
 

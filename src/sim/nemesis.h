@@ -1,7 +1,7 @@
 /* The nemesis, as in Jepsen: injects several kinds of faults at once, on a schedule that is a function of the seed.
  *
- * Each configured kind has a schedule of its own, alternating quiet periods and faults. Each period lasts between half and one and a
- * half times the interval, so that the cluster can react to both the fault and its end.
+ * Each configured kind has a schedule of its own, alternating faults and quiet periods. As in Maelstrom, the first fault begins at once,
+ * and each period lasts between zero and two intervals.
  *
  * Overlapping faults combine, and the end of one does not end the others. A pair of nodes is cut while any partition cuts it; of loss,
  * slowness and duplication the strongest counts; clock drifts add up (within 3 %); a node is down while any kill holds it. A kill of a
@@ -114,7 +114,7 @@ struct sim_nemesis_config {
 
 struct sim_nemesis;
 
-/* Starts the schedules; each begins with a quiet period. Copies config. Returns owned; must be freed before the nodes and the world.
+/* Starts the schedules; each begins with a fault. Copies config. Returns owned; must be freed before the nodes and the world.
  * This function and sim_nemesis_heal set causes of their own (sim_set_cause). Faults that a cluster of this size cannot have, such as a
  * bridge of two nodes, never happen. */
 struct sim_nemesis *sim_nemesis_new(struct sim *sim, const struct sim_nemesis_config *config);

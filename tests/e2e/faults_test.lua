@@ -23,6 +23,9 @@ end)
 -- The logs show whole microseconds.
 local US = 1e-6
 
+-- A node holds back its messages to other nodes for up to this many seconds after init.
+local FIRST_BEATS = 1
+
 local IDS = { "n0", "n1", "n2", "n3", "n4" }
 
 local function heartbeat(nemesis, options)
@@ -70,7 +73,7 @@ local function assert_cuts(run, blocked)
         cut = cut + 1
         lu.assertEquals({ window.what, src, dest, n }, { window.what, src, dest, 0 })
       else
-        lu.assertTrue(n > 8 * (window.to - window.from) - 3, ("%s: %s -> %s: %d"):format(window.what, src, dest, n))
+        lu.assertTrue(n > 8 * (window.to - math.max(window.from, FIRST_BEATS)) - 3, ("%s: %s -> %s: %d"):format(window.what, src, dest, n))
       end
       local next_from = run.windows[i + 1] and run.windows[i + 1].from
       if next_from then
@@ -229,11 +232,13 @@ function TestNodes.test_kill()
         end
       end
     end
-    local kills = 0
+    local kills, began, too_short = 0, 0, 0 -- a life of less than 100 ms has no beat
     for _, window in ipairs(run.windows) do
-      kills = kills + (trial.ids_in(window.what)[id] and 1 or 0)
+      if trial.ids_in(window.what)[id] then
+        kills, began, too_short = kills + 1, window.to, too_short + (window.from - began < 0.1 and 1 or 0)
+      end
     end
-    lu.assertEquals({ id, lives }, { id, kills + 1 })
+    lu.assertEquals({ id, lives }, { id, kills + 1 - too_short })
     lu.assertEquals(#run:logged(id, "INIT (0)"), kills + 1) -- init again, and nothing remembered
     lu.assertEquals(starts[id], kills + 1)
   end
@@ -251,7 +256,7 @@ function TestNodes.test_pause()
   local run = heartbeat "pause:one"
   for _, window in ipairs(run.windows) do
     local id = window.what:match ": (n%d)"
-    local before, after
+    local before, after = 0, nil
     for _, beat in ipairs(run:logged(id, "BEAT (%d+)")) do
       lu.assertFalse(beat.at > window.from and beat.at < window.to - US, "a paused node runs")
       if beat.at <= window.from then

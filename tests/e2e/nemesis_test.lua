@@ -19,27 +19,26 @@ end
 
 local TestTimes = suite.case "TestNemesisTimes"
 
---- Faults of a kind: lengths and pauses are from half an interval to one and a half; the end of the load may cut one short.
-local function assert_stable(windows, kind, interval, limit)
+--- Faults of a kind: the first begins with the load; lengths and pauses are up to two intervals.
+local function assert_schedule(windows, kind, interval)
   local last, n = 0, 0
   for _, window in ipairs(windows) do
     if window.kind == kind then
       local calm, length = window.from - last, window.to - window.from
-      lu.assertTrue(calm >= 0.5 * interval and calm <= 1.5 * interval, ("%s: after %.3f s"):format(kind, calm))
-      lu.assertTrue(length <= 1.5 * interval, ("%s: for %.3f s"):format(kind, length))
-      lu.assertTrue(length >= 0.5 * interval or window.to >= limit, ("%s: for %.3f s"):format(kind, length))
+      lu.assertTrue(calm <= (n == 0 and 0 or 2 * interval), ("%s: after %.3f s"):format(kind, calm))
+      lu.assertTrue(length <= 2 * interval, ("%s: for %.3f s"):format(kind, length))
       last, n = window.to, n + 1
     end
   end
   return n
 end
 
-function TestTimes.test_minimum_stability()
+function TestTimes.test_the_schedule_is_that_of_maelstrom()
   for _, case in ipairs { { 10, 300 }, { 2, 60 }, { 0.5, 20 } } do
     local interval, limit = case[1], case[2]
     for seed = 1, 2 do
       local run = echo(("--nemesis partition --nemesis-interval %s --time-limit %d --seed %d"):format(interval, limit, seed))
-      local n = assert_stable(run.windows, "partition", interval, limit)
+      local n = assert_schedule(run.windows, "partition", interval)
       lu.assertTrue(n >= limit / interval / 3 - 1 and n <= limit / interval, run.text)
     end
   end
@@ -52,7 +51,7 @@ function TestTimes.test_the_lengths_vary()
     local length = run.windows[i].to - run.windows[i].from
     shortest, longest, sum = math.min(shortest, length), math.max(longest, length), sum + length
   end
-  lu.assertTrue(shortest < 8 and longest > 12, run.text)
+  lu.assertTrue(shortest < 4 and longest > 16, run.text)
   local mean = sum / (#run.windows - 1)
   lu.assertTrue(mean > 8 and mean < 12, tostring(mean))
 end
@@ -70,7 +69,7 @@ function TestTimes.test_several_at_once()
   end
   lu.assertTrue(overlaps > 20, tostring(overlaps))
   for _, kind in ipairs(KINDS) do
-    lu.assertTrue(assert_stable(run.windows, kind, 5, 100) >= 5, kind)
+    lu.assertTrue(assert_schedule(run.windows, kind, 5) >= 5, kind)
     suite.assert_words(run.text:match "\nfaults[^\n]*", kind .. " ")
   end
 end
@@ -171,7 +170,7 @@ vortex.on("generate", function()
   if ready then return { id = vortex.unique_id() } end
 end)
 ]], options = "-w unique-ids --nemesis kill:one " .. FAULTY, status = 1 }
-  suite.assert_words(run.text, "error: ", run:faults()[1].what:match "n%d")
+  suite.assert_words(run.text, "error: ", run:faults()[2].what:match "n%d") -- the first kill comes before the node has counted
 end
 
 function TestLiveness.test_one_that_recovers_is_valid()

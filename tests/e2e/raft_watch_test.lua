@@ -56,12 +56,17 @@ function TestValid.test_calm()
   lu.assertTrue(tonumber((run.text:match "ok (%d+)")) > 300, run.text)
 end
 
+local ELECTION = 1.5 -- seconds that suffice for one
+
 function TestValid.test_kills_of_the_leader()
-  local run = assert_valid("--nemesis kill:leader --nemesis-interval 3", 2)
-  local leaders = {}
+  local run = assert_valid("--nemesis kill:leader --nemesis-interval 3 --time-limit 40", 2)
+  local leaders, healed = {}, 0
   for _, window in ipairs(run:faults()) do
-    lu.assertStrContains(window.what, "kill leader: n")
-    leaders[window.what] = true
+    if window.from - healed > ELECTION then
+      lu.assertStrContains(window.what, "kill leader: n")
+      leaders[window.what] = true
+    end
+    healed = window.to
   end
   lu.assertNotNil(next(leaders, next(leaders)), "always the same") -- each time somebody else takes over
 end
@@ -70,7 +75,11 @@ end
 function TestValid.test_partitions_of_the_leader()
   local run = assert_valid("--nemesis partition:leader --nemesis-interval 4", 3)
   local won = run.text:match "\nraft[^\n]* ([%d,]+) elections won"
-  lu.assertTrue(tonumber(won) > #run:faults(), run.text)
+  local deposed = 0
+  for _, window in ipairs(run:faults()) do
+    deposed = deposed + (window.what:find "leader" and window.to - window.from > ELECTION and 1 or 0)
+  end
+  lu.assertTrue(deposed > 0 and tonumber(won) > deposed, run.text)
 end
 
 local WORDS = { "%d+ %% fail", "full", "%d+ times as slow", "power lost", "damaged" }

@@ -39,7 +39,7 @@ vortex.every(0.1, function()
 end)
 ]]
 
-local OPTIONS = "-w broadcast --node-count 3 --time-limit 5 --rate 30 --latency 5 --latency-dist exponential "
+local OPTIONS = "-w broadcast --node-count 3 --time-limit 8 --rate 30 --latency 5 --latency-dist exponential "
   .. "--nemesis kill,partition,loss,duplicate --nemesis-interval 1 "
 
 local TestTrace = suite.case "TestReplayTrace"

@@ -141,9 +141,10 @@ vortex.on("ask", function() return {} end)]],
   answer = {
     source = [[
 local vortex = require "vortex"
-local alone = false
+local alone, count = false, 0
 vortex.on("generate", function()
-  if alone or not vortex.try_rpc(vortex.peers[1], { type = "ask" }) then
+  count = count + 1
+  if alone or count > 1 and not vortex.try_rpc(vortex.peers[1], { type = "ask" }) then
     alone = true
     vortex.error("temporarily-unavailable", "for ever")
   end

@@ -1,5 +1,5 @@
-/* Draws the parameters of a run from its seed. The ranges avoid runs that could not find a failure: too few operations, or an end before
- * the first fault. */
+/* Draws the parameters of a run from its seed. The ranges avoid runs that could not find a failure: too few operations, or a single fault
+ * that never ends. */
 #include "lab/campaign/swarm.h"
 
 #include <assert.h>
@@ -158,7 +158,7 @@ static unsigned draw_nodes(uint64_t seed)
   return counts[between(seed, CHOICE_NODES, 0, sizeof counts - 1)];
 }
 
-/* At most a third of the load time, so that even a short run has a fault. */
+/* At most a third of the load time, so that even a short run sees a fault end. */
 static uint64_t draw_interval(uint64_t seed, uint64_t time_limit_ns)
 {
   uint64_t high_ms = time_limit_ns / 3 / SIM_MS;

@@ -12,7 +12,7 @@
 local vortex = require "vortex"
 
 local TRY_TIMEOUT = 0.5 -- seconds
-local PATIENCE = 3
+local PATIENCE = 0.5    -- a client waits for one second: later tries would only outbid the requests of others
 
 local registers = {} -- key -> { promised, accepted, value }, as an acceptor
 local round = 0      -- the highest that we have heard of

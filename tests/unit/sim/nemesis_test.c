@@ -81,7 +81,7 @@ TEST(texts_parse_or_say_why)
 
 /* ---- schedules ---- */
 
-TEST(stretches_last_half_to_one_and_a_half_intervals)
+TEST(faults_begin_at_once_and_last_up_to_two_intervals)
 {
   for (int fault = 0; fault < SIM_FAULTS; fault++) {
     uint64_t changes = 0;
@@ -91,6 +91,9 @@ TEST(stretches_last_half_to_one_and_a_half_intervals)
       struct world w;
       open_world(&w, seed, 5);
       open_nemesis(&w, (const char *[]){sim_fault_name((enum sim_fault)fault), NULL});
+      run_for(&w, 0);
+      assert_int_equal(w.began[fault], 1);
+      w.shortest = UINT64_MAX;
       run_for(&w, 10 * INTERVAL);
       assert_int_equal(sim_nemesis_count(w.nemesis, (enum sim_fault)fault), (w.changes + 1) / 2);
       assert_int_equal(w.began[fault], (w.changes + 1) / 2);
@@ -99,9 +102,9 @@ TEST(stretches_last_half_to_one_and_a_half_intervals)
       changes += w.changes;
       close_world(&w);
     }
-    assert_in_range(shortest, INTERVAL / 2, INTERVAL * 52 / 100);
-    assert_in_range(longest, INTERVAL * 148 / 100, INTERVAL * 3 / 2);
-    assert_in_range(changes, SEEDS * 93 / 10, SEEDS * 99 / 10); /* the last stretch is cut */
+    assert_in_range(shortest, 1, INTERVAL * 2 / 100);
+    assert_in_range(longest, INTERVAL * 198 / 100, INTERVAL * 2);
+    assert_in_range(changes, SEEDS * 103 / 10, SEEDS * 111 / 10); /* 10 2/3 on average, with a deviation of 0.13 */
   }
 }
 
@@ -341,13 +344,12 @@ TEST(partitions_have_their_shapes)
         open_world(&w, seed, nodes);
         open_nemesis(&w, (const char *[]){texts[i], NULL});
         for (int round = 0; round < 2; round++) {
-          check_all_hear_all(&w);
           run_until(&w, true);
           probe(&w);
           check_shape(&w);
           run_until(&w, false);
+          check_all_hear_all(&w);
         }
-        check_all_hear_all(&w);
         deaf += w.deaf_count;
         rounds += w.began[SIM_FAULT_PARTITION_ONEWAY];
         close_world(&w);
