@@ -22,6 +22,37 @@ uint64_t script_check_seconds(lua_State *L, int arg)
   return script_seconds_ns(seconds);
 }
 
+uint64_t script_check_timeout(lua_State *L, int arg, uint64_t default_ns)
+{
+  if (lua_isnoneornil(L, arg)) {
+    return default_ns;
+  }
+  luaL_checktype(L, arg, LUA_TTABLE);
+  if (lua_getfield(L, arg, "timeout") == LUA_TNIL) {
+    lua_pop(L, 1);
+    return default_ns;
+  }
+  lua_Number seconds = lua_tonumber(L, -1);
+  if (!lua_isnumber(L, -1) || !(seconds >= 0)) {
+    luaL_argerror(L, arg, "timeout: a time in seconds, 0 or more, expected");
+  }
+  lua_pop(L, 1);
+  return script_seconds_ns(seconds);
+}
+
+void script_add_waiting_calls(lua_State *L, const char *prefix, const luaL_Reg *functions)
+{
+  for (const luaL_Reg *f = functions; f->name != NULL; f++) {
+    for (int is_try = 0; is_try < 2; is_try++) {
+      const char *name = lua_pushfstring(L, "%s%s", is_try ? "try_" : "", f->name);
+      lua_pushfstring(L, "%s%s", prefix, name);
+      lua_pushboolean(L, is_try);
+      lua_pushcclosure(L, f->func, 2);
+      lua_rawset(L, -3);
+    }
+  }
+}
+
 /* The script's node; raises if there is none. */
 static struct node *check_node(lua_State *L, const char *what)
 {
@@ -48,13 +79,8 @@ static void add_handler(lua_State *L, struct script *s, int type_index)
   if (dict_get(&s->handlers, slice_of(type, len)) != NULL) {
     luaL_error(L, "on: there is a handler for \"%s\" already", type);
   }
-  struct handler *h = calloc(1, sizeof *h);
-  char *name = malloc(len + 1);
-  if (h == NULL || name == NULL) {
-    abort();
-  }
-  memcpy(name, type, len + 1);
-  h->name = name;
+  struct handler *h = memory_zeroed(1, sizeof *h);
+  h->name = memory_must(strdup(type));
   mistakes_locate_function(L, 2, &h->position);
   lua_pushvalue(L, 2);
   h->ref = luaL_ref(L, LUA_REGISTRYINDEX);
@@ -195,45 +221,16 @@ static int l_broadcast(lua_State *L)
   return 0;
 }
 
-/* The timeout from the options table at `arg`, or the default. */
-static uint64_t check_timeout(lua_State *L, struct script *s, int arg)
-{
-  if (lua_isnoneornil(L, arg)) {
-    return s->config.rpc_timeout_ns;
-  }
-  luaL_checktype(L, arg, LUA_TTABLE);
-  if (lua_getfield(L, arg, "timeout") == LUA_TNIL) {
-    lua_pop(L, 1);
-    return s->config.rpc_timeout_ns;
-  }
-  lua_Number seconds = lua_tonumber(L, -1);
-  if (!lua_isnumber(L, -1) || !(seconds >= 0)) {
-    luaL_argerror(L, arg, "timeout: a time in seconds, 0 or more, expected");
-  }
-  lua_pop(L, 1);
-  return script_seconds_ns(seconds);
-}
-
-static int call(lua_State *L, const char *what, enum task_wait wait)
-{
-  struct script *s = script_of(L);
-  struct task *t = task_check_yield(L, what, 1);
-  uint64_t timeout_ns = check_timeout(L, s, 3);
-  begin_line(L, s, what, CODEC_RPC);
-  t->token = node_line_rpc(s->node, timeout_ns, &t->waiter);
-  return task_wait(L, t, wait);
-}
-
-/* Lua: rpc(dest, body, {timeout =}) -> reply body, or raises */
+/* Lua: rpc(dest, body, {timeout =}) -> reply body */
 static int l_rpc(lua_State *L)
 {
-  return call(L, "rpc", WAIT_RPC);
-}
-
-/* Lua: try_rpc(dest, body, {timeout =}) -> reply body, or nil, err */
-static int l_try_rpc(lua_State *L)
-{
-  return call(L, "try_rpc", WAIT_TRY_RPC);
+  const char *what = script_call_name(L);
+  struct script *s = script_of(L);
+  struct task *t = task_check_yield(L, what, 1);
+  uint64_t timeout_ns = script_check_timeout(L, 3, s->config.rpc_timeout_ns);
+  begin_line(L, s, what, CODEC_RPC);
+  t->token = node_line_rpc(s->node, timeout_ns, &t->waiter);
+  return task_wait(L, t, script_call_is_try(L) ? WAIT_TRY_RPC : WAIT_RPC);
 }
 
 /* ---- tasks ---- */
@@ -495,8 +492,6 @@ static const luaL_Reg core[] = {
     {"on_exit", l_on_exit},
     {"send", l_send},
     {"broadcast", l_broadcast},
-    {"rpc", l_rpc},
-    {"try_rpc", l_try_rpc},
     {"spawn", l_spawn},
     {"defer", l_defer},
     {"sleep", l_sleep},
@@ -532,6 +527,7 @@ int api_open(lua_State *L)
 {
   struct script *s = script_of(L);
   luaL_newlib(L, core);
+  script_add_waiting_calls(L, "", (const luaL_Reg[]){{"rpc", l_rpc}, {NULL, NULL}});
   guard_core(L);
   lua_pushlightuserdata(L, NULL);
   lua_setfield(L, -2, "null");

@@ -14,14 +14,8 @@ struct script_cache {
 
 struct script_cache *script_cache_new(void)
 {
-  struct script_cache *c = calloc(1, sizeof *c);
-  if (c == NULL) {
-    abort();
-  }
-  c->compiler = luaL_newstate();
-  if (c->compiler == NULL) {
-    abort();
-  }
+  struct script_cache *c = memory_must(calloc(1, sizeof *c));
+  c->compiler = memory_must(luaL_newstate());
   dict_init(&c->chunks);
   return c;
 }
@@ -51,10 +45,7 @@ static int append(lua_State *L, const void *bytes, size_t n, void *out)
 /* Moves the function on top of the compiler's stack into the cache. */
 static struct buf *keep(struct script_cache *c, struct slice key)
 {
-  struct buf *compiled = calloc(1, sizeof *compiled);
-  if (compiled == NULL) {
-    abort();
-  }
+  struct buf *compiled = memory_must(calloc(1, sizeof *compiled));
   lua_dump(c->compiler, append, compiled, 0);
   dict_put(&c->chunks, key, compiled);
   return compiled;

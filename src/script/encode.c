@@ -195,10 +195,7 @@ static struct script_field *add_field(struct script *s)
 {
   if (s->fields_len == s->fields_cap) {
     s->fields_cap = s->fields_cap == 0 ? 64 : 2 * s->fields_cap;
-    s->fields = realloc(s->fields, s->fields_cap * sizeof *s->fields);
-    if (s->fields == NULL) {
-      abort();
-    }
+    s->fields = memory_must(realloc(s->fields, s->fields_cap * sizeof *s->fields));
   }
   return &s->fields[s->fields_len++];
 }
@@ -237,10 +234,7 @@ static void read_integer(struct encoder *e, struct script_field *f, size_t i, st
 {
   if (i >= digits->cap) {
     digits->cap = 2 * i + 16;
-    digits->text = realloc(digits->text, digits->cap * DIGITS_SIZE);
-    if (digits->text == NULL) {
-      abort();
-    }
+    digits->text = memory_must(realloc(digits->text, digits->cap * DIGITS_SIZE));
   }
   f->key = NULL;
   f->len = (size_t)snprintf(digits->text + i * DIGITS_SIZE, DIGITS_SIZE, "%lld", (long long)lua_tointegerx(e->L, -2, NULL));

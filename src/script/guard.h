@@ -18,19 +18,4 @@ void guard_message(lua_State *L);
 void guard_timer(lua_State *L);
 void guard_raft(lua_State *L);
 
-/* ---- shared by the guard files ---- */
-
-#define GUARD_OUTSIDE                                                                                                                      \
-  "differs between replicas, as all that is outside of the state: look before proposing, and put what is needed into the command"
-
-/* Replaces the C function below the top of the stack by its guarded form, and pops the top: the error text for state machines, which
- * names the function and an alternative. A function that is already guarded stays as it is. */
-void guard_function(lua_State *L);
-
-/* Raises an error with the name of the running state machine function in front: "apply: …". */
-int guard_refuse(lua_State *L, const char *complaint);
-
-void guard_modules(lua_State *L); /* guard_modules.c */
-void guard_texts(lua_State *L);   /* guard_texts.c */
-
 #endif

@@ -9,7 +9,7 @@
  *   raft_api.c    vortex.raft: the Lua interface of Raft groups
  *   fsm.c         state machines of Raft groups: apply, snapshot, restore
  *   read_check.c  checks that functions given to raft:read do not change the state
- *   guard.c       functions that state machines must not call; guard_modules.c: luv and cjson; guard_texts.c: texts with addresses
+ *   guard.c       functions that state machines must not call
  *   errors.c      error objects
  *   mistakes.c    the script's line and the likely cause of a mistake
  *   encode.c, decode.c   the codec between JSON text and Lua values (codec.h)
@@ -33,6 +33,7 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/map.h"
+#include "base/memory.h"
 #include "replica/group.h"
 #include "script/alloc.h"
 #include "script/codec.h"
@@ -397,5 +398,14 @@ struct buf *script_encode_body(struct script *s, lua_State *L, int index, struct
 
 /* Converts the argument `arg` from seconds to ns. Raises if it is not a number or is negative. */
 uint64_t script_check_seconds(lua_State *L, int arg);
+
+/* The field `timeout` of the optional table at `arg`, in ns. Raises as script_check_seconds does. */
+uint64_t script_check_timeout(lua_State *L, int arg, uint64_t default_ns);
+
+/* Adds each function to the table on top of the stack twice: as NAME, which raises its error, and as try_NAME, which returns it. Such a
+ * function finds its name for messages, with `prefix`, by script_call_name, and its form by script_call_is_try. */
+void script_add_waiting_calls(lua_State *L, const char *prefix, const luaL_Reg *functions);
+#define script_call_name(L)   lua_tostring(L, lua_upvalueindex(1))
+#define script_call_is_try(L) lua_toboolean(L, lua_upvalueindex(2))
 
 #endif

@@ -391,10 +391,7 @@ static void refuse(struct script *s, const struct node_message *in, int error, c
   if (in->msg_id.len == 0 || in->in_reply_to.len > 0 || slice_equal(in->type, SLICE("error"))) {
     return;
   }
-  struct node_request *request = malloc(node_request_size(in));
-  if (request == NULL) {
-    abort();
-  }
+  struct node_request *request = memory_must(malloc(node_request_size(in)));
   node_request_init(request, in);
   node_reply_error(s->node, request, error_protocol_code(error), slice_of(text, strlen(text)));
   free(request);

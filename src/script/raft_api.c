@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/memory.h"
 #include "script/guard.h"
 
 #define GROUP_MT           "vortex.raft"
@@ -26,27 +25,15 @@ static struct raft_api_group *check_group(lua_State *L)
   return NULL;
 }
 
-static uint64_t check_timeout(lua_State *L, int arg, uint64_t otherwise)
+static enum task_wait wait_kind(lua_State *L)
 {
-  if (lua_isnoneornil(L, arg)) {
-    return otherwise;
-  }
-  luaL_checktype(L, arg, LUA_TTABLE);
-  if (lua_getfield(L, arg, "timeout") == LUA_TNIL) {
-    lua_pop(L, 1);
-    return otherwise;
-  }
-  lua_Number seconds = lua_tonumber(L, -1);
-  if (!lua_isnumber(L, -1) || !(seconds >= 0)) {
-    luaL_argerror(L, arg, "timeout: a time in seconds, 0 or more, expected");
-  }
-  lua_pop(L, 1);
-  return script_seconds_ns(seconds);
+  return script_call_is_try(L) ? WAIT_TRY_RAFT : WAIT_RAFT;
 }
 
 /* The current task, which will wait for the group at argument 1. */
-static struct task *check_task(lua_State *L, struct raft_api_group *g, const char *what)
+static struct task *check_task(lua_State *L, struct raft_api_group *g)
 {
+  const char *what = script_call_name(L);
   struct task *t = task_check_yield(L, what, 1);
   if (g->group == NULL) {
     luaL_error(L, "%s: this script is not run as a node", what);
@@ -54,34 +41,23 @@ static struct task *check_task(lua_State *L, struct raft_api_group *g, const cha
   return t;
 }
 
-static int propose(lua_State *L, const char *what, enum task_wait wait)
+/* Lua: group:propose(command, {timeout =}) -> what apply returned */
+static int propose(lua_State *L)
 {
   struct script *s = script_of(L);
   struct raft_api_group *g = check_group(L);
   luaL_checkany(L, 2);
-  uint64_t timeout_ns = check_timeout(L, 3, PROPOSE_TIMEOUT_NS);
-  struct task *t = check_task(L, g, what);
+  uint64_t timeout_ns = script_check_timeout(L, 3, PROPOSE_TIMEOUT_NS);
+  struct task *t = check_task(L, g);
   struct codec_error error;
   codec_error_init(&error);
   buf_clear(&s->encoded);
   if (codec_encode(s, L, 2, &s->encoded, &error) != 0) {
-    return luaL_error(L, "%s: command%s: %s", what, error.path, error.reason);
+    return luaL_error(L, "%s: command%s: %s", script_call_name(L), error.path, error.reason);
   }
   t->reads = false;
   t->token = node_group_propose(g->group, buf_slice(&s->encoded), timeout_ns, &t->waiter);
-  return task_wait(L, t, wait);
-}
-
-/* Lua: group:propose(command, {timeout =}) -> what apply returned, or raises */
-static int l_propose(lua_State *L)
-{
-  return propose(L, "raft:propose", WAIT_RAFT);
-}
-
-/* Lua: group:try_propose(command, {timeout =}) -> what apply returned, or nil, err */
-static int l_try_propose(lua_State *L)
-{
-  return propose(L, "raft:try_propose", WAIT_TRY_RAFT);
+  return task_wait(L, t, wait_kind(L));
 }
 
 /* Continues group:read once the state may be read, or after an error. The stack holds group and function; after an error of try_read
@@ -110,28 +86,17 @@ static int read_now(lua_State *L, int status, lua_KContext ctx)
   return lua_gettop(L) - 1;
 }
 
-static int read(lua_State *L, const char *what, enum task_wait wait)
+/* Lua: group:read(fn, {timeout =}) -> what fn(state) returns */
+static int read(lua_State *L)
 {
   struct raft_api_group *g = check_group(L);
   luaL_checktype(L, 2, LUA_TFUNCTION);
-  uint64_t timeout_ns = check_timeout(L, 3, PROPOSE_TIMEOUT_NS);
-  struct task *t = check_task(L, g, what);
+  uint64_t timeout_ns = script_check_timeout(L, 3, PROPOSE_TIMEOUT_NS);
+  struct task *t = check_task(L, g);
   t->reads = true;
   t->token = node_group_read(g->group, timeout_ns, &t->waiter);
   lua_settop(L, 2);
-  return task_wait_then(L, t, wait, read_now);
-}
-
-/* Lua: group:read(fn, {timeout =}) -> what fn(state) returns, or raises */
-static int l_read(lua_State *L)
-{
-  return read(L, "raft:read", WAIT_RAFT);
-}
-
-/* Lua: group:try_read(fn, {timeout =}) -> what fn(state) returns, or nil, err */
-static int l_try_read(lua_State *L)
-{
-  return read(L, "raft:try_read", WAIT_TRY_RAFT);
+  return task_wait_then(L, t, wait_kind(L), read_now);
 }
 
 /* Pushes the names from the array in a field of the table at `index`, as a userdata. It is valid while it is on the stack, and points
@@ -160,58 +125,36 @@ static const struct slice *push_names(lua_State *L, int index, const char *field
   return names;
 }
 
-static int change(lua_State *L, const char *what, enum task_wait wait)
+/* Lua: group:change({voters =, learners =}, {timeout =}) -> true */
+static int change(lua_State *L)
 {
   struct raft_api_group *g = check_group(L);
   size_t voters;
   size_t learners;
   luaL_checktype(L, 2, LUA_TTABLE);
-  uint64_t timeout_ns = check_timeout(L, 3, CHANGE_TIMEOUT_NS);
-  struct task *t = check_task(L, g, what);
+  uint64_t timeout_ns = script_check_timeout(L, 3, CHANGE_TIMEOUT_NS);
+  struct task *t = check_task(L, g);
   const struct slice *voter = push_names(L, 2, "voters", &voters);
   const struct slice *learner = push_names(L, 2, "learners", &learners);
   if (voters == 0) {
-    return luaL_error(L, "%s: no voters (say who they are to be, all of them)", what);
+    return luaL_error(L, "%s: no voters (say who they are to be, all of them)", script_call_name(L));
   }
   t->reads = false;
   t->token = node_group_change(g->group, voter, voters, learner, learners, timeout_ns, &t->waiter);
-  return task_wait(L, t, wait);
+  return task_wait(L, t, wait_kind(L));
 }
 
-/* Lua: group:change({voters =, learners =}, {timeout =}) -> true, or raises */
-static int l_change(lua_State *L)
-{
-  return change(L, "raft:change", WAIT_RAFT);
-}
-
-/* Lua: group:try_change({voters =, learners =}, {timeout =}) -> true, or nil, err */
-static int l_try_change(lua_State *L)
-{
-  return change(L, "raft:try_change", WAIT_TRY_RAFT);
-}
-
-static int transfer(lua_State *L, const char *what, enum task_wait wait)
+/* Lua: group:transfer(id | nil, {timeout =}) -> true */
+static int transfer(lua_State *L)
 {
   struct raft_api_group *g = check_group(L);
   struct slice to;
   to.ptr = luaL_optlstring(L, 2, "", &to.len);
-  uint64_t timeout_ns = check_timeout(L, 3, CHANGE_TIMEOUT_NS);
-  struct task *t = check_task(L, g, what);
+  uint64_t timeout_ns = script_check_timeout(L, 3, CHANGE_TIMEOUT_NS);
+  struct task *t = check_task(L, g);
   t->reads = false;
   t->token = node_group_transfer(g->group, to, timeout_ns, &t->waiter);
-  return task_wait(L, t, wait);
-}
-
-/* Lua: group:transfer(id | nil, {timeout =}) -> true, or raises */
-static int l_transfer(lua_State *L)
-{
-  return transfer(L, "raft:transfer", WAIT_RAFT);
-}
-
-/* Lua: group:try_transfer(id | nil, {timeout =}) -> true, or nil, err */
-static int l_try_transfer(lua_State *L)
-{
-  return transfer(L, "raft:try_transfer", WAIT_TRY_RAFT);
+  return task_wait(L, t, wait_kind(L));
 }
 
 /* Pushes the error of a failed operation. Reads, and proposals that were never sent, certainly had no effect, so they get the definite
@@ -364,20 +307,12 @@ static int l_tostring(lua_State *L)
   return 1;
 }
 
+static const luaL_Reg waiting_methods[] = {
+    {"propose", propose}, {"read", read}, {"change", change}, {"transfer", transfer}, {NULL, NULL},
+};
+
 static const luaL_Reg methods[] = {
-    {"propose", l_propose},
-    {"try_propose", l_try_propose},
-    {"read", l_read},
-    {"try_read", l_try_read},
-    {"change", l_change},
-    {"try_change", l_try_change},
-    {"transfer", l_transfer},
-    {"try_transfer", l_try_transfer},
-    {"on_change", l_on_change},
-    {"status", l_status},
-    {"leader", l_leader},
-    {"is_leader", l_is_leader},
-    {NULL, NULL},
+    {"on_change", l_on_change}, {"status", l_status}, {"leader", l_leader}, {"is_leader", l_is_leader}, {NULL, NULL},
 };
 
 static const luaL_Reg meta[] = {{"__tostring", l_tostring}, {NULL, NULL}};
@@ -388,6 +323,7 @@ static void push_meta(lua_State *L)
   if (luaL_newmetatable(L, GROUP_MT)) {
     luaL_setfuncs(L, meta, 0);
     luaL_newlib(L, methods);
+    script_add_waiting_calls(L, "raft:", waiting_methods);
     guard_raft(L);
     lua_setfield(L, -2, "__index");
     script_of(L)->group_mt = lua_topointer(L, -1);

@@ -114,10 +114,7 @@ static int new_list(lua_State *L)
 
 struct script *script_new(const struct script_config *config)
 {
-  struct script *s = calloc(1, sizeof *s);
-  if (s == NULL) {
-    abort();
-  }
+  struct script *s = memory_must(calloc(1, sizeof *s));
   s->config = *config;
   s->config.rpc_timeout_ns = config->rpc_timeout_ns != 0 ? config->rpc_timeout_ns : NODE_S_NS;
   s->queue_last = &s->queue_first;

@@ -17,10 +17,7 @@ struct task *task_new(struct script *s, enum task_role role)
   if (t != NULL) {
     s->pool = t->next;
   } else {
-    t = calloc(1, sizeof *t);
-    if (t == NULL) {
-      abort();
-    }
+    t = memory_must(calloc(1, sizeof *t));
     t->waiter.kind = WAITER_TASK;
     t->co = lua_newthread(s->L);
     t->ref = luaL_ref(s->L, LUA_REGISTRYINDEX);
