@@ -12,7 +12,7 @@
 ---   vortex.cluster.add   {id, address} the same, or changes the address of an existing member
 ---   vortex.cluster.enter {id, address} the reply of join for a member added before: the only request accepted from other machines
 ---   vortex.cluster.remove {id}
----   vortex.cluster.accept {id}         readmits a member rejected as a copy: the program answers by itself (cluster/accept_copy.c)
+---   vortex.cluster.accept {id}         readmits a member rejected as a copy: the program answers by itself (cluster/cluster.c)
 ---   vortex.cluster.transfer {id?}      transfers leadership of all groups that this member leads
 ---   vortex.cluster.snapshot            takes snapshots of all groups on this member; answered when they are durable
 ---   vortex.cluster.backup  {}          {ticket}: keeps the state of all groups here for a minute

@@ -44,28 +44,14 @@ static const char *compose(struct slice head, struct slice rest, struct client_l
 static const char *parse_envelope(struct slice node, struct client_names *who, struct slice said, struct buf *scratch, struct slice *body)
 {
   struct json_error error;
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  struct slice src = {0};
-  struct slice dest = {0};
-  *body = (struct slice){0};
+  struct slice src;
+  struct slice dest;
   if (json_scan(said, &error) != 0) {
     return error.reason;
   }
   size_t at = strspn(said.ptr, " \t\r");
-  if (at >= said.len || said.ptr[at] != '{') {
+  if (!json_find(slice_of(said.ptr + at, said.len - at), {SLICE("src"), &src}, {SLICE("dest"), &dest}, {SLICE("body"), body})) {
     return "a message is an object";
-  }
-  json_iter_init(&it, slice_of(said.ptr + at, said.len - at));
-  while (json_iter_member(&it, &key, &value)) {
-    if (json_key_is(key, SLICE("src"))) {
-      src = value;
-    } else if (json_key_is(key, SLICE("dest"))) {
-      dest = value;
-    } else if (json_key_is(key, SLICE("body"))) {
-      *body = value;
-    }
   }
   if (dest.len > 0 && (!json_value_string(dest, scratch) || !slice_equal(buf_slice(scratch), node))) {
     return "dest is another node than this one";
@@ -136,19 +122,10 @@ bool client_protocol_name(struct slice dest, uint64_t *number, struct slice *nod
 
 size_t client_protocol_body(struct slice line, struct slice *src)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  size_t at = 0;
-  json_iter_init(&it, line);
-  while (at == 0 && json_iter_member(&it, &key, &value)) {
-    if (json_key_is(key, SLICE("src"))) {
-      *src = value;
-    } else if (json_key_is(key, SLICE("body"))) {
-      at = (size_t)(value.ptr - line.ptr);
-    }
-  }
-  return at;
+  struct slice dest; /* with all members in their order, each key is compared once */
+  struct slice body;
+  json_find(line, {SLICE("src"), src}, {SLICE("dest"), &dest}, {SLICE("body"), &body});
+  return src->len > 0 && body.len > 0 ? (size_t)(body.ptr - line.ptr) : 0;
 }
 
 struct slice client_protocol_in_reply_to(struct slice line)

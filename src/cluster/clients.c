@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "base/list.h"
 #include "base/map.h"
 #include "base/memory.h"
 #include "cluster/address.h"
@@ -18,8 +19,9 @@
 
 struct client {
   struct clients *clients;
-  struct client *prev;
-  struct client *next;
+  struct list in_all;
+  struct list in_silent;
+  struct list in_watched;
   struct stream stream;
   uint64_t number;
   struct client_names names;
@@ -31,11 +33,8 @@ struct client {
   unsigned unanswered[2];  /* unanswered requests: since on_timer() last counted, and from before */
   size_t unanswered_bytes; /* bytes of the unanswered requests, estimated */
   unsigned mistakes;
-  bool begun;                 /* the first byte of a line has arrived */
-  bool has_sent_line;         /* a complete line has arrived */
-  bool local;                 /* on this machine */
-  struct client **watched_at; /* the pointer to it in the list clients->watched; NULL = not in the list */
-  struct client *next_watched;
+  bool begun; /* the first byte of a line has arrived */
+  bool local; /* on this machine */
 };
 
 /* A request of an HTTP client that waits for its reply. */
@@ -53,9 +52,9 @@ struct clients {
   uint64_t counted_ms;
   struct map by_number;
   struct map pending_requests; /* struct pending_request by number */
-  struct client *list;         /* newest first */
-  struct client *oldest_idle;  /* where to look for the oldest client without a complete line; NULL = there is none */
-  struct client *watched;      /* clients that are paused, or half-closed and waiting for replies */
+  struct list all;
+  struct list silent;  /* clients without a complete line, oldest first */
+  struct list watched; /* clients that are paused, or half-closed and waiting for replies */
   uint64_t numbers;
   size_t unanswered_bytes; /* bytes of all clients' unanswered requests */
   size_t queued;           /* bytes of replies since the last flush: hub->held does not include them yet */
@@ -64,30 +63,11 @@ struct clients {
   struct rejected_connections refusals;
 };
 
-/* ---- clients to check in each loop iteration ---- */
-
+/* Has clients_turn() check the client. It is added in front, so that a running check does not meet it again. */
 static void watch(struct client *client)
 {
-  struct clients *c = client->clients;
-  if (client->watched_at != NULL) {
-    return;
-  }
-  client->next_watched = c->watched;
-  client->watched_at = &c->watched;
-  if (c->watched != NULL) {
-    c->watched->watched_at = &client->next_watched;
-  }
-  c->watched = client;
-}
-
-static void unwatch(struct client *client)
-{
-  if (client->watched_at != NULL) {
-    *client->watched_at = client->next_watched;
-    if (client->next_watched != NULL) {
-      client->next_watched->watched_at = client->watched_at;
-    }
-    client->watched_at = NULL;
+  if (list_is_empty(&client->in_watched)) {
+    list_add(client->clients->watched.next, &client->in_watched);
   }
 }
 
@@ -175,7 +155,7 @@ void clients_send(struct clients *c, struct slice dest, struct slice line)
   if (answers.len > 0) {
     count_reply(client);
   }
-  struct slice src = SLICE("\"\"");
+  struct slice src;
   size_t body = client_protocol_body(line, &src);
   if (body == 0) {
     return;
@@ -201,19 +181,20 @@ static bool has_caught_up(const struct client *client)
 
 void clients_turn(struct clients *c)
 {
-  struct client *next;
   c->queued = 0;
-  for (struct client *client = c->stopped ? NULL : c->watched; client != NULL; client = next) {
+  if (c->stopped) {
+    return;
+  }
+  list_each (struct client, client, &c->watched, in_watched) {
     struct stream *stream = &client->stream;
-    next = client->next_watched;
     if (stream->ended || stream->closing) {
-      unwatch(client);
+      list_remove(&client->in_watched);
     } else if (stream->half_closed) {
       if (stream_pending(stream) == 0 && under_way(client) == 0) {
         stream_close(stream);
       }
     } else if (has_caught_up(client)) {
-      unwatch(client);
+      list_remove(&client->in_watched);
       stream_resume(stream); /* may pause it again, or close it */
     }
   }
@@ -318,7 +299,7 @@ static size_t client_read(void *self, struct slice bytes)
     }
     if (line.len > 0) {
       client->active_ms = uv_now(c->config.hub->loop);
-      client->has_sent_line = true;
+      list_remove(&client->in_silent);
       take_line(client, line);
     }
   }
@@ -326,7 +307,7 @@ static size_t client_read(void *self, struct slice bytes)
 }
 
 /* The client has closed its sending side and waits for its replies: `echo '{…}' | nc HOST PORT`. */
-static bool client_silent(void *self)
+static bool client_half_closed(void *self)
 {
   struct client *client = self;
   watch(client);
@@ -368,21 +349,18 @@ static void client_closed(void *self)
 {
   struct client *client = self;
   struct clients *c = client->clients;
-  unwatch(client);
+  list_remove(&client->in_watched);
   count_asked(client, 0);
   map_remove(&c->by_number, client->number);
-  c->oldest_idle = c->oldest_idle == client ? client->prev : c->oldest_idle;
-  *(client->prev != NULL ? &client->prev->next : &c->list) = client->next;
-  if (client->next != NULL) {
-    client->next->prev = client->prev;
-  }
+  list_remove(&client->in_silent);
+  list_remove(&client->in_all);
   client_protocol_free_names(&client->names);
   free(client);
 }
 
 static const struct stream_user client_user = {
     .read = client_read,
-    .half_closed = client_silent,
+    .half_closed = client_half_closed,
     .ended = client_ended,
     .closed = client_closed,
 };
@@ -403,16 +381,16 @@ static void reject_connection(struct clients *c, int fd, bool scarce)
 /* Closes the oldest connection without a complete line, so that idle connections cannot keep others out. False: there is none. */
 static bool drop_oldest_silent(struct clients *c)
 {
-  while (c->oldest_idle != NULL && (c->oldest_idle->has_sent_line || c->oldest_idle->stream.closing)) {
-    c->oldest_idle = c->oldest_idle->prev;
+  list_each (struct client, client, &c->silent, in_silent) {
+    list_remove(&client->in_silent);
+    if (!client->stream.closing) {
+      client_protocol_error(buf_slice(&c->node), stream_out(&client->stream), ERROR_BUSY, slice_of("", 0),
+                            "this member has too many clients, and this one has not spoken yet");
+      stream_close(&client->stream);
+      return true;
+    }
   }
-  if (c->oldest_idle == NULL) {
-    return false;
-  }
-  client_protocol_error(buf_slice(&c->node), stream_out(&c->oldest_idle->stream), ERROR_BUSY, slice_of("", 0),
-                        "this member has too many clients, and this one has not spoken yet");
-  stream_close(&c->oldest_idle->stream);
-  return true;
+  return false;
 }
 
 static void on_client(void *arg, int fd, const struct sockaddr *from, bool scarce)
@@ -440,12 +418,9 @@ static void on_client(void *arg, int fd, const struct sockaddr *from, bool scarc
     stream_secure(&client->stream, c->config.tls, false);
   }
   client_protocol_head(buf_slice(&c->node), client->number, &client->names.head);
-  client->next = c->list;
-  if (c->list != NULL) {
-    c->list->prev = client;
-  }
-  c->list = client;
-  c->oldest_idle = c->oldest_idle == NULL ? client : c->oldest_idle;
+  list_add(&c->all, &client->in_all);
+  list_add(&c->silent, &client->in_silent);
+  list_init(&client->in_watched);
   map_put(&c->by_number, client->number, client);
 }
 
@@ -476,7 +451,7 @@ static void look_at(struct client *client, uint64_t now)
   }
   if (now >= client->active_ms + c->config.idle_ms) {
     why = "this connection has been idle for too long";
-  } else if (!client->has_sent_line && now >= client->active_ms + c->config.patience_ms && s->tls != NULL && !tls_link_is_open(s->tls)) {
+  } else if (now >= client->active_ms + c->config.patience_ms && s->tls != NULL && !tls_link_is_open(s->tls)) {
     why = "no handshake in time";
   } else if (stands_still(client, now)) {
     why = "much is kept here for this connection, and it stands still";
@@ -498,7 +473,7 @@ static void on_timer(uv_timer_t *timer)
   uint64_t now = uv_now(timer->loop);
   bool count = now >= c->counted_ms + c->config.idle_ms;
   c->counted_ms = count ? now : c->counted_ms;
-  for (struct client *client = c->list; client != NULL; client = client->next) {
+  list_each (struct client, client, &c->all, in_all) {
     if (count) {
       client->unanswered[1] = client->unanswered[0];
       client->unanswered[0] = 0;
@@ -515,6 +490,9 @@ struct clients *clients_new(const struct clients_config *config, int fd)
   struct clients *c = memory_must(calloc(1, sizeof *c));
   c->config = *config;
   c->config.patience_ms = config->patience_ms == 0 ? CLIENTS_PATIENCE_MS : config->patience_ms;
+  list_init(&c->all);
+  list_init(&c->silent);
+  list_init(&c->watched);
   c->listens = fd >= 0;
   c->counted_ms = uv_now(config->hub->loop);
   buf_append_str(&c->node, config->node);
@@ -551,7 +529,7 @@ void clients_stop(struct clients *c)
   if (c->listens) {
     listener_stop(&c->listener);
   }
-  for (struct client *client = c->list; client != NULL; client = client->next) {
+  list_each (struct client, client, &c->all, in_all) {
     if (!client->stream.closing) {
       stream_pause(&client->stream); /* further requests would pile up */
     }
@@ -560,7 +538,7 @@ void clients_stop(struct clients *c)
 
 bool clients_written(const struct clients *c)
 {
-  for (const struct client *client = c->list; client != NULL; client = client->next) {
+  list_each (struct client, client, &c->all, in_all) {
     if (!client->stream.closing && !client->stream.ended && stream_pending(&client->stream) > 0) {
       return false;
     }
@@ -570,7 +548,7 @@ bool clients_written(const struct clients *c)
 
 void clients_close(struct clients *c)
 {
-  for (struct client *client = c->list; client != NULL; client = client->next) {
+  list_each (struct client, client, &c->all, in_all) {
     stream_close(&client->stream);
   }
   uv_close((uv_handle_t *)&c->timer, NULL);

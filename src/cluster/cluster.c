@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "cluster/accept_copy.h"
+#include "cluster/client_protocol.h"
 #include "cluster/clients.h"
 #include "cluster/http.h"
 #include "cluster/listener.h"
@@ -57,22 +57,59 @@ struct cluster {
 
 /* ---- in ---- */
 
-static void deliver(struct cluster *c, struct slice line, const struct json_envelope *e)
+/* NULL, or why this member cannot be accepted. */
+static const char *accept_member(struct cluster *c, const char *id)
 {
-  host_receive_scanned(c->host, line, e);
+  if (strcmp(id, c->config->node) == 0) {
+    return "this is that member itself: ask those that refuse it";
+  }
+  if (peers_is_connected(c->peers, id, 0)) {
+    return "a process is connected as this member. If it is the wrong one, stop it first";
+  }
+  return identity_accept(&c->identity, id);
 }
 
-/* Requests that accept_copy.c answers do not go to the node, which may be waiting for a majority. */
+/* `vortex-lua cluster accept`: a copy of a member's folder was taken for the member, so the real one is rejected (cluster/identity.h). The
+ * node is not involved: such a cluster has no majority, and the script may wait for one in on_init. */
+static void answer_accept(struct cluster *c, const struct json_envelope *request)
+{
+  const char *self = c->config->node;
+  struct buf id = {0};
+  struct buf text = {0};
+  struct buf reply = {0};
+  bool is_text = json_value_c_string(json_member(request->body, SLICE("id")), &id);
+  bool is_id = is_text && membership_valid_id(id.data);
+  const char *why = is_id ? accept_member(c, id.data) : "letters, digits, _ . and - expected";
+  if (why != NULL) {
+    buf_printf(&text, "%s: %s%c", is_id ? id.data : "id", why, '\0');
+    client_protocol_error(slice_of(self, strlen(self)), &reply, is_text ? ERROR_PRECONDITION_FAILED : ERROR_MALFORMED, request->msg_id,
+                          text.data);
+  } else {
+    buf_printf(&text,
+               "%s takes the next process that says hello as %s, if it has that member's folder. Start the newest one. "
+               "An old copy has forgotten votes that it gave: with one, writes that were answered can be lost\n",
+               self, id.data);
+    host_log_printf(host_log(c->host), LOG_WARN, "as told by `vortex-lua cluster accept`: %.*s", (int)text.len - 1, text.data);
+    buf_printf(&reply, "{\"src\":\"%s\",\"body\":{\"type\":\"vortex.cluster.accept_ok\"", self);
+    json_add_string(&reply, "text", buf_slice(&text));
+    buf_append_str(&reply, request->msg_id.len > 0 ? ",\"in_reply_to\":" : "");
+    buf_append_slice(&reply, request->msg_id);
+    buf_append_str(&reply, "}}\n");
+  }
+  clients_send(c->clients, request->src, buf_slice(&reply));
+  buf_free(&id);
+  buf_free(&text);
+  buf_free(&reply);
+}
+
 static void on_client_line(void *arg, struct slice line, const struct json_envelope *e)
 {
   struct cluster *c = arg;
-  struct buf reply = {0};
-  if (accept_copy_answer(&c->identity, c->peers, host_log(c->host), e, &reply)) {
-    clients_send(c->clients, e->src, buf_slice(&reply));
+  if (slice_equal(e->type, SLICE("vortex.cluster.accept"))) {
+    answer_accept(c, e);
   } else {
-    deliver(c, line, e);
+    host_receive_scanned(c->host, line, e);
   }
-  buf_free(&reply);
 }
 
 /* A member may send lines only in its own name, to this node or to one of its clients. */
@@ -90,7 +127,7 @@ static void on_peer_line(void *arg, const char *from, struct slice line)
   } else if (c->clients != NULL && clients_is_name(e.dest, &node) && slice_equal(node, own)) {
     clients_send(c->clients, e.dest, slice_of(line.ptr, line.len + 1)); /* with its newline */
   } else {
-    deliver(c, line, &e);
+    host_receive_scanned(c->host, line, &e);
   }
 }
 
@@ -251,16 +288,17 @@ static void on_members(void *arg, const struct hello *h, bool met)
 void cluster_describe(const struct cluster *c, struct buf *out)
 {
   const struct hello *self = &c->identity.self;
-  buf_append_str(out, "{\"cluster\":");
-  json_write_string_lossy(out, slice_of(self->cluster, strlen(self->cluster))); /* escaped: it may come from the cluster that was joined */
-  buf_printf(out, ",\"node\":\"%s\",\"incarnation\":%llu,\"founders\":", self->from, (unsigned long long)self->incarnation);
-  membership_write_founders(&c->membership, out);
-  buf_printf(out, ",\"version\":%llu,\"members\":", (unsigned long long)c->membership.version);
-  membership_write_members(&c->membership, out);
-  buf_append_str(out, ",\"peers\":");
+  buf_append_char(out, '{');
+  json_add_string(out, "cluster", slice_of(self->cluster, strlen(self->cluster)));
+  json_add_string(out, "node", slice_of(self->from, strlen(self->from)));
+  json_add_integer(out, "incarnation", self->incarnation);
+  membership_write(&c->membership, out);
+  json_add_key(out, "peers");
   peers_status(c->peers, out);
-  buf_printf(out, ",\"clients\":%zu,\"refused\":%llu,\"segment_in_hand\":%s}", c->clients == NULL ? 0 : clients_count(c->clients),
-             (unsigned long long)peers_rejected(c->peers), durable_disk_spare(c->disk) > 0 ? "true" : "false");
+  json_add_integer(out, "clients", c->clients == NULL ? 0 : clients_count(c->clients));
+  json_add_integer(out, "refused", peers_rejected(c->peers));
+  json_add_bool(out, "segment_in_hand", durable_disk_spare(c->disk) > 0);
+  buf_append_char(out, '}');
 }
 
 /* ---- the end ---- */

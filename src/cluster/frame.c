@@ -5,30 +5,15 @@
 #include <stdint.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "base/crc32c.h"
-
-static void put_u32(char *at, uint32_t value)
-{
-  for (int i = 0; i < 4; i++) {
-    at[i] = (char)(value >> 8 * i);
-  }
-}
-
-static uint32_t get_u32(const char *at)
-{
-  uint32_t value = 0;
-  for (int i = 0; i < 4; i++) {
-    value |= (uint32_t)(unsigned char)at[i] << 8 * i;
-  }
-  return value;
-}
 
 void frame_write(struct buf *out, struct slice line)
 {
   assert(line.len > 0 && line.len <= UINT32_MAX && line.ptr[line.len - 1] == '\n');
   char *at = buf_reserve(out, FRAME_HEADER_BYTES + line.len);
-  put_u32(at, (uint32_t)line.len);
-  put_u32(at + 4, crc32c_extend(crc32c_extend(0, at, 4), line.ptr, line.len));
+  bytes_put32(at, (uint32_t)line.len);
+  bytes_put32(at + 4, crc32c_extend(crc32c_extend(0, at, 4), line.ptr, line.len));
   memcpy(at + FRAME_HEADER_BYTES, line.ptr, line.len);
   out->len += FRAME_HEADER_BYTES + line.len;
 }
@@ -38,7 +23,7 @@ enum frame_result frame_next(struct slice *bytes, size_t max, struct slice *line
   if (bytes->len < FRAME_HEADER_BYTES) {
     return FRAME_NONE;
   }
-  uint32_t len = get_u32(bytes->ptr);
+  uint32_t len = bytes_get32(bytes->ptr);
   if (len == 0 || len > max) {
     *why = len == 0 ? "an empty frame" : "a frame that is longer than the limit";
     return FRAME_BAD;
@@ -47,7 +32,7 @@ enum frame_result frame_next(struct slice *bytes, size_t max, struct slice *line
     return FRAME_NONE;
   }
   const char *payload = bytes->ptr + FRAME_HEADER_BYTES;
-  if (get_u32(bytes->ptr + 4) != crc32c_extend(crc32c_extend(0, bytes->ptr, 4), payload, len)) {
+  if (bytes_get32(bytes->ptr + 4) != crc32c_extend(crc32c_extend(0, bytes->ptr, 4), payload, len)) {
     *why = "a frame with a wrong checksum";
     return FRAME_BAD;
   }

@@ -4,8 +4,8 @@
  *
  *   {"hello":{"cluster":"5f3a…","from":"n1","to":"n2","incarnation":3,"start":4711,"past":[42,815],"folder":815,"script":"1b7e…"}}
  *
- * The answer is the other member's own hello, with an "error" if it rejects the connection: {"hello":{…},"error":"…"}. Both also have the
- * sender's member list: "version":1310720007,"members":{"n1":"10.0.0.1:7000",…} (cluster/membership.h). */
+ * The answer is the other member's own hello. Both also have the sender's member list (cluster/membership.h):
+ * "version":1310720007,"members":{"n1":"10.0.0.1:7000",…}. A rejection is {"hello":{…},"error":"…"}, with placeholders in the hello. */
 #ifndef VORTEX_CLUSTER_HELLO_H
 #define VORTEX_CLUSTER_HELLO_H
 
@@ -36,7 +36,7 @@ struct hello {
 /* Appends the hello as a line. */
 void hello_write(struct buf *out, const struct hello *h);
 
-/* Parses a hello; `members` borrows from line. 0, or ERROR_MALFORMED. Unknown fields are ignored. */
+/* Parses a hello; `members` borrows from line. 0, or ERROR_MALFORMED. Unknown fields are ignored; of duplicates the last one counts. */
 int hello_read(struct slice line, struct hello *out);
 
 #endif

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/list.h"
 #include "base/memory.h"
 #include "cluster/client_protocol.h"
 #include "json/iter.h"
@@ -41,10 +42,8 @@ struct library {
 
 /* An HTTP connection. */
 struct http_connection {
-  struct http_connection *prev;
-  struct http_connection *next;
+  struct list in_idle;
   int fd;
-  bool is_idle; /* it has no request, and is in http->idle_connections */
 };
 
 struct http {
@@ -54,13 +53,13 @@ struct http {
   struct MHD_Daemon *daemon;
   uv_poll_t poll;
   uv_timer_t timer;
-  uv_idle_t idle;                          /* active when a reply has arrived, to send it in the next iteration */
-  uv_timer_t late;                         /* finds requests without a reply; active while there are unanswered ones */
-  struct exchange *waiting;                /* requests in the cluster, newest first; their connections are suspended */
-  size_t held;                             /* bytes of all request bodies in memory */
-  struct http_connection idle_connections; /* ring of the connections without a request, the longest idle one first */
-  unsigned connection_count;               /* number of all connections */
-  bool has_closed;                         /* a connection has closed since the last MHD_run() */
+  uv_idle_t idle;               /* active when a reply has arrived, to send it in the next iteration */
+  uv_timer_t late;              /* finds requests without a reply; active while there are unanswered ones */
+  struct list waiting;          /* requests in the cluster; their connections are suspended */
+  size_t held;                  /* bytes of all request bodies in memory */
+  struct list idle_connections; /* connections without a request, the longest idle one first */
+  unsigned connection_count;    /* number of all connections */
+  bool has_closed;              /* a connection has closed since the last MHD_run() */
   struct buf scratch;
 };
 
@@ -78,8 +77,7 @@ static const struct page {
 /* An HTTP request, freed in on_completed(). */
 struct exchange {
   struct http *http;
-  struct exchange *prev; /* in http->waiting */
-  struct exchange *next;
+  struct list in_waiting;
   struct MHD_Connection *connection;
   const struct page *page; /* NULL = /rpc */
   struct buf body;
@@ -139,13 +137,9 @@ static enum MHD_Result refuse(struct http *h, struct MHD_Connection *connection,
 /* Removes a request from the waiting ones and resumes its connection. */
 static void resume(struct exchange *e)
 {
-  struct http *h = e->http;
-  *(e->prev != NULL ? &e->prev->next : &h->waiting) = e->next;
-  if (e->next != NULL) {
-    e->next->prev = e->prev;
-  }
+  list_remove(&e->in_waiting);
   e->ticket = 0;
-  h->lib.MHD_resume_connection(e->connection);
+  e->http->lib.MHD_resume_connection(e->connection);
 }
 
 static void on_idle(uv_idle_t *idle);
@@ -154,8 +148,9 @@ static void on_idle(uv_idle_t *idle);
 static void on_reply(void *arg, struct slice body)
 {
   struct exchange *e = arg;
-  struct slice type = json_member(body, SLICE("type"));
-  struct slice code = json_member(body, SLICE("code"));
+  struct slice type;
+  struct slice code;
+  json_find(body, {SLICE("type"), &type}, {SLICE("code"), &code});
   int64_t number = 13;
   e->answered = true;
   e->status = 200;
@@ -182,41 +177,30 @@ static void on_late(uv_timer_t *timer)
 {
   struct http *h = timer->data;
   uint64_t now = uv_now(timer->loop);
-  struct exchange *next;
-  for (struct exchange *e = h->waiting; e != NULL; e = next) {
-    next = e->next;
+  list_each (struct exchange, e, &h->waiting, in_waiting) {
     if (now >= e->asked_ms + h->config.idle_ms) {
       clients_forget(h->config.clients, e->ticket);
       on_reply(e, SLICE("{\"type\":\"error\",\"code\":0,\"text\":\"no reply in time\"}"));
     }
   }
-  if (h->waiting == NULL) {
+  if (list_is_empty(&h->waiting)) {
     uv_timer_stop(timer);
   }
 }
 
 /* ---- connections ---- */
 
-static void begin_idle(struct http *h, struct http_connection *p)
-{
-  p->is_idle = true;
-  p->next = &h->idle_connections;
-  p->prev = h->idle_connections.prev;
-  p->prev->next = p->next->prev = p;
-}
-
-static void end_idle(struct http_connection *p)
-{
-  if (p->is_idle) {
-    p->is_idle = false;
-    p->prev->next = p->next;
-    p->next->prev = p->prev;
-  }
-}
-
 static struct http_connection *connection_of(const struct http *h, struct MHD_Connection *connection)
 {
   return h->lib.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+/* Makes a connection the newest of the idle ones. */
+static void mark_idle(struct http *h, struct MHD_Connection *connection)
+{
+  struct http_connection *p = connection_of(h, connection);
+  list_remove(&p->in_idle);
+  list_add(&h->idle_connections, &p->in_idle);
 }
 
 /* Keeps the list of connections, and closes the one that has been idle for longest if few free places are left. At its limit the library
@@ -227,7 +211,7 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **c
   struct http *h = arg;
   struct http_connection *p = *context;
   if (code == MHD_CONNECTION_NOTIFY_CLOSED) {
-    end_idle(p);
+    list_remove(&p->in_idle);
     free(p);
     h->connection_count--;
     h->has_closed = true;
@@ -235,11 +219,11 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **c
   }
   *context = p = memory_must(calloc(1, sizeof *p));
   p->fd = h->lib.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-  begin_idle(h, p);
+  list_add(&h->idle_connections, &p->in_idle);
   h->connection_count++;
-  struct http_connection *oldest = h->idle_connections.next;
+  struct http_connection *oldest = list_first(struct http_connection, &h->idle_connections, in_idle);
   if (oldest != p && h->connection_count > h->config.connections_max - h->config.connections_max / 8) {
-    end_idle(oldest);
+    list_remove(&oldest->in_idle);
     shutdown(oldest->fd, SHUT_RDWR);
   }
 }
@@ -340,11 +324,7 @@ static enum MHD_Result ask(struct exchange *e)
     return refuse(h, e->connection, 503, "the member is stopping");
   }
   let_go(e);
-  e->next = h->waiting;
-  if (e->next != NULL) {
-    e->next->prev = e;
-  }
-  h->waiting = e;
+  list_add(&h->waiting, &e->in_waiting);
   e->asked_ms = uv_now(h->config.loop);
   if (!uv_is_active((uv_handle_t *)&h->late)) {
     uint64_t pause_ms = h->config.idle_ms / 4 + 1;
@@ -390,7 +370,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     const struct page *page;
     unsigned status;
     const char *wrong = reject_reason(h, connection, path, method, &page, &status);
-    end_idle(connection_of(h, connection));
+    list_remove(&connection_of(h, connection)->in_idle);
     if (wrong != NULL) {
       return refuse(h, connection, status, wrong);
     }
@@ -419,10 +399,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 static void on_completed(void *arg, struct MHD_Connection *connection, void **context, enum MHD_RequestTerminationCode code)
 {
   struct exchange *e = *context;
-  struct http_connection *p = connection_of(arg, connection);
   (void)code;
-  end_idle(p);
-  begin_idle(arg, p);
+  mark_idle(arg, connection);
   if (e != NULL) {
     let_go(e);
     buf_free(&e->reply);
@@ -501,24 +479,16 @@ static bool load(struct library *lib, struct host_log *log)
 }
 #endif
 
-static void drop(struct http *h)
-{
-  if (h->lib.handle != NULL) {
-    dlclose(h->lib.handle);
-  }
-  buf_free(&h->scratch);
-  free(h);
-}
-
 struct http *http_new(const struct http_config *config, int fd)
 {
   struct http *h = memory_must(calloc(1, sizeof *h));
   h->config = *config;
   h->body_ms = config->idle_ms < HTTP_BODY_MS ? config->idle_ms : HTTP_BODY_MS;
-  h->idle_connections.prev = h->idle_connections.next = &h->idle_connections;
+  list_init(&h->idle_connections);
+  list_init(&h->waiting);
   if (!load(&h->lib, config->log)) {
     close(fd);
-    drop(h);
+    http_free(h);
     return NULL;
   }
   unsigned silent_s = (unsigned)((h->body_ms + 999) / 1000); /* until a request is complete */
@@ -534,7 +504,7 @@ struct http *http_new(const struct http_config *config, int fd)
     } else {
       close(fd);
     }
-    drop(h);
+    http_free(h);
     return NULL;
   }
   uv_timer_init(config->loop, &h->timer);
@@ -551,14 +521,18 @@ void http_close(struct http *h)
   uv_close((uv_handle_t *)&h->timer, NULL);
   uv_close((uv_handle_t *)&h->late, NULL);
   uv_close((uv_handle_t *)&h->idle, NULL);
-  while (h->waiting != NULL) { /* the library must not be stopped with suspended connections */
-    clients_forget(h->config.clients, h->waiting->ticket);
-    resume(h->waiting);
+  list_each (struct exchange, e, &h->waiting, in_waiting) { /* the library must not be stopped with suspended connections */
+    clients_forget(h->config.clients, e->ticket);
+    resume(e);
   }
   h->lib.MHD_stop_daemon(h->daemon);
 }
 
 void http_free(struct http *h)
 {
-  drop(h);
+  if (h->lib.handle != NULL) {
+    dlclose(h->lib.handle);
+  }
+  buf_free(&h->scratch);
+  free(h);
 }

@@ -191,22 +191,32 @@ void membership_write_founders(const struct membership *r, struct buf *out)
   buf_append_str(out, r->founder_count == 0 ? "[]" : "]");
 }
 
+void membership_write(const struct membership *r, struct buf *out)
+{
+  json_add_key(out, "founders");
+  membership_write_founders(r, out);
+  json_add_integer(out, "version", r->version);
+  json_add_key(out, "members");
+  membership_write_members(r, out);
+}
+
 /* ---- the file ---- */
 
 bool membership_read(struct membership *r, struct slice object)
 {
-  struct slice members = json_member(object, SLICE("members"));
-  struct slice founders = json_member(object, SLICE("founders"));
-  struct slice version = json_member(object, SLICE("version"));
+  struct slice founders;
+  struct slice version;
+  struct slice members;
   int64_t number;
-  r->version = version.len > 0 && json_value_integer(version, &number) && number > 0 ? (uint64_t)number : 0;
-  return members.len > 0 && founders.len > 0 && membership_read_members(r, members) && membership_read_founders(r, founders);
+  json_find(object, {SLICE("founders"), &founders}, {SLICE("version"), &version}, {SLICE("members"), &members});
+  r->version = json_value_integer(version, &number) && number > 0 ? (uint64_t)number : 0;
+  return membership_read_members(r, members) && membership_read_founders(r, founders);
 }
 
 static bool read_file(struct membership *r, struct slice text)
 {
   struct json_error error;
-  return text.len > 0 && text.ptr[0] == '{' && json_scan(text, &error) == 0 && membership_read(r, text);
+  return text.len > 0 && json_scan(text, &error) == 0 && membership_read(r, text);
 }
 
 int membership_load(struct membership *r, int dir)
@@ -226,10 +236,8 @@ int membership_load(struct membership *r, int dir)
 int membership_save(const struct membership *r, int dir)
 {
   struct buf text = {0};
-  buf_append_str(&text, "{\"founders\":");
-  membership_write_founders(r, &text);
-  buf_printf(&text, ",\"version\":%llu,\"members\":", (unsigned long long)r->version);
-  membership_write_members(r, &text);
+  buf_append_char(&text, '{');
+  membership_write(r, &text);
   buf_append_str(&text, "}\n");
   int result = atomic_file_write(dir, FILE_NAME, buf_slice(&text));
   int error = errno;

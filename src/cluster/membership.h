@@ -66,7 +66,10 @@ bool membership_read_founders(struct membership *r, struct slice json);
  * members or founders are missing or invalid. */
 bool membership_read(struct membership *r, struct slice object);
 
-/* Append them in the same form. */
+/* Adds these fields to a JSON object that is open in `out`. */
+void membership_write(const struct membership *r, struct buf *out);
+
+/* Append the value of one field. */
 void membership_write_members(const struct membership *r, struct buf *out);
 void membership_write_founders(const struct membership *r, struct buf *out);
 

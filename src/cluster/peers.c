@@ -14,11 +14,7 @@
 static void link_closed(void *self)
 {
   struct link *l = self;
-  struct peers *p = l->peers;
-  *(l->prev != NULL ? &l->prev->next : &p->links) = l->next;
-  if (l->next != NULL) {
-    l->next->prev = l->prev;
-  }
+  list_remove(&l->in_links);
   free(l);
 }
 
@@ -95,11 +91,7 @@ static struct link *new_link(struct peers *p, int fd, bool connecting)
   if (p->config.tls != NULL) {
     stream_secure(&l->stream, p->config.tls, connecting);
   }
-  l->next = p->links;
-  if (p->links != NULL) {
-    p->links->prev = l;
-  }
-  p->links = l;
+  list_add(&p->links, &l->in_links);
   return l;
 }
 
@@ -148,7 +140,7 @@ void peers_refuse(struct link *l, const char *from, const char *why)
 
 void peers_close_inbound(struct peers *p, const char *id, const struct link *except)
 {
-  for (struct link *l = p->links; l != NULL; l = l->next) {
+  list_each (struct link, l, &p->links, in_links) {
     if (l != except && !l->dialled && strcmp(l->from, id) == 0) {
       close_link(l);
     }
@@ -158,14 +150,13 @@ void peers_close_inbound(struct peers *p, const char *id, const struct link *exc
 /* Closes the oldest connection without a hello, so that idle connections cannot keep members out. False: there is none. */
 static bool drop_oldest_silent(struct peers *p)
 {
-  struct link *oldest = NULL;
-  for (struct link *l = p->links; l != NULL; l = l->next) { /* the newest comes first */
-    oldest = l->dialled || l->greeted || l->stream.closing ? oldest : l;
+  list_each (struct link, l, &p->links, in_links) {
+    if (!l->dialled && !l->greeted && !l->stream.closing) {
+      peers_refuse(l, "", "too many connections, and no hello on this one yet");
+      return true;
+    }
   }
-  if (oldest != NULL) {
-    peers_refuse(oldest, "", "too many connections, and no hello on this one yet");
-  }
-  return oldest != NULL;
+  return false;
 }
 
 static void on_inbound(void *arg, int fd, const struct sockaddr *from, bool scarce)
@@ -190,7 +181,7 @@ static void on_timer(uv_timer_t *timer)
 {
   struct peers *p = timer->data;
   uint64_t now = peers_now_ms(p);
-  for (struct link *l = p->links; l != NULL; l = l->next) { /* closed links leave the list later, in link_closed() */
+  list_each (struct link, l, &p->links, in_links) { /* closed links leave the list later, in link_closed() */
     if (l->greeted || l->stream.closing || l->deadline_ms > now) {
       continue;
     }
@@ -213,7 +204,7 @@ static void on_timer(uv_timer_t *timer)
 void peers_arm(struct peers *p)
 {
   uint64_t next = UINT64_MAX;
-  for (const struct link *l = p->links; l != NULL; l = l->next) {
+  list_each (struct link, l, &p->links, in_links) {
     if (!l->greeted && !l->stream.closing && l->deadline_ms < next) {
       next = l->deadline_ms;
     }
@@ -311,26 +302,24 @@ bool peers_send(struct peers *p, struct slice id, struct slice line)
 
 void peers_status(const struct peers *p, struct buf *out)
 {
-  const char *comma = "";
   buf_append_char(out, '{');
   for (size_t i = dict_next(&p->by_id, 0); i < p->by_id.cap; i = dict_next(&p->by_id, i + 1)) {
     const struct peer *peer = p->by_id.slots[i].value;
     bool up = peer->state == PEER_CONNECTED;
-    buf_append_str(out, comma);
-    json_write_string_lossy(out, slice_of(peer->id, strlen(peer->id)));
-    buf_printf(out, ":{\"address\":\"%s:%s\",\"connected\":%s,\"queued\":%zu,\"dropped\":%llu,\"why\":", peer->address.host,
-               peer->address.port, up ? "true" : "false", up ? stream_pending(&peer->link->stream) : peer->early.len,
-               (unsigned long long)peer->dropped);
-    json_write_string_lossy(out, buf_slice(&peer->why));
+    json_add_key(out, peer->id);
+    buf_printf(out, "{\"address\":\"%s:%s\"", peer->address.host, peer->address.port);
+    json_add_bool(out, "connected", up);
+    json_add_integer(out, "queued", up ? stream_pending(&peer->link->stream) : peer->early.len);
+    json_add_integer(out, "dropped", peer->dropped);
+    json_add_string(out, "why", buf_slice(&peer->why));
     buf_append_char(out, '}');
-    comma = ",";
   }
   buf_append_char(out, '}');
 }
 
 bool peers_is_connected(const struct peers *p, const char *id, uint64_t but)
 {
-  for (const struct link *l = p->links; l != NULL; l = l->next) {
+  list_each (struct link, l, &p->links, in_links) {
     if (l->greeted && !l->stream.closing && l->start != but && strcmp(l->from, id) == 0 && !dial_has_ended(l->stream.fd)) {
       return true;
     }
@@ -349,6 +338,7 @@ struct peers *peers_new(const struct peers_config *config, int fd)
 {
   struct peers *p = memory_must(calloc(1, sizeof *p));
   p->config = *config;
+  list_init(&p->links);
   snprintf(p->script, sizeof p->script, "%s", config->script);
   uv_timer_init(config->hub->loop, &p->timer);
   p->timer.data = p;
@@ -370,7 +360,7 @@ void peers_close(struct peers *p)
   for (size_t i = dict_next(&p->by_id, 0); i < p->by_id.cap; i = dict_next(&p->by_id, i + 1)) {
     forget_dial(p->by_id.slots[i].value);
   }
-  for (struct link *l = p->links; l != NULL; l = l->next) {
+  list_each (struct link, l, &p->links, in_links) {
     close_link(l);
   }
   uv_close((uv_handle_t *)&p->timer, NULL);

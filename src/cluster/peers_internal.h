@@ -2,6 +2,7 @@
 #ifndef VORTEX_CLUSTER_PEERS_INTERNAL_H
 #define VORTEX_CLUSTER_PEERS_INTERNAL_H
 
+#include "base/list.h"
 #include "base/map.h"
 #include "cluster/dial.h"
 #include "cluster/listener.h"
@@ -17,8 +18,7 @@ enum peer_state {
 
 /* A connection: dialled (`peer` is set) or accepted. */
 struct link {
-  struct link *prev;
-  struct link *next;
+  struct list in_links;
   struct peers *peers;
   struct peer *peer;    /* NULL = accepted, or the peer was removed */
   struct stream stream; /* `closing`: the link waits only to be freed */
@@ -56,7 +56,7 @@ struct peers {
   struct dict by_id; /* struct peer, owned */
   uint64_t version;  /* of the member list `members`, which hellos carry */
   struct buf members;
-  struct link *links;
+  struct list links; /* oldest first */
   size_t inbound;
   struct buf scratch;
   struct buf words;

@@ -24,21 +24,12 @@ void services_ask(const char *node, struct slice service, struct slice line, str
 
 bool services_reply(const char *node, struct slice line, struct buf *out)
 {
-  struct json_iter it;
-  struct slice key;
-  struct slice value;
-  struct slice service = {0};
-  struct slice reply = {0};
-  json_iter_init(&it, json_member(line, SLICE("body")));
-  while (json_iter_member(&it, &key, &value)) {
-    if (json_key_is(key, SLICE("type")) && !slice_equal(value, SLICE("\"vortex.served\""))) {
-      return false;
-    }
-    if (json_key_is(key, SLICE("service"))) {
-      service = value;
-    } else if (json_key_is(key, SLICE("reply"))) {
-      reply = value;
-    }
+  struct slice type;
+  struct slice reply;
+  struct slice service;
+  json_find(json_member(line, SLICE("body")), {SLICE("type"), &type}, {SLICE("reply"), &reply}, {SLICE("service"), &service});
+  if (!slice_equal(type, SLICE("\"vortex.served\""))) {
+    return false;
   }
   buf_append_str(out, "{\"src\":");
   buf_append_slice(out, service);

@@ -47,7 +47,7 @@ static void on_later(void *arg, struct slice line)
   (void)line;
 }
 
-static int set_up_with(void **state, uint64_t idle_ms, struct tls *tls)
+static int set_up_with(void **state, uint64_t idle_ms, uint64_t still_ms, struct tls *tls)
 {
   struct world *w = calloc(1, sizeof *w);
   *state = w;
@@ -61,7 +61,7 @@ static int set_up_with(void **state, uint64_t idle_ms, struct tls *tls)
                                                     .line_max_bytes = 1u << 20,
                                                     .held_max = 1u << 20,
                                                     .idle_ms = idle_ms,
-                                                    .patience_ms = STILL_MS,
+                                                    .patience_ms = still_ms,
                                                     .tls = tls,
                                                     .line = on_line,
                                                     .later = on_later,
@@ -72,12 +72,17 @@ static int set_up_with(void **state, uint64_t idle_ms, struct tls *tls)
 
 static int set_up(void **state)
 {
-  return set_up_with(state, 10 * PATIENCE_MS, NULL);
+  return set_up_with(state, 10 * PATIENCE_MS, STILL_MS, NULL);
+}
+
+static int set_up_patient(void **state)
+{
+  return set_up_with(state, 10 * PATIENCE_MS, 10 * PATIENCE_MS, NULL);
 }
 
 static int set_up_impatient(void **state)
 {
-  return set_up_with(state, IDLE_MS, NULL);
+  return set_up_with(state, IDLE_MS, STILL_MS, NULL);
 }
 
 static int set_up_encrypted(void **state)
@@ -98,7 +103,7 @@ static int set_up_encrypted(void **state)
   unlink(paths[0]);
   unlink(paths[1]);
   rmdir(folder);
-  return set_up_with(state, 10 * PATIENCE_MS, tls);
+  return set_up_with(state, 10 * PATIENCE_MS, STILL_MS, tls);
 }
 
 static int tear_down(void **state)
@@ -443,7 +448,7 @@ TEST_IN(set_up, tear_down, test_who_asks_for_much_is_not_read_from)
 }
 
 /* Together they would fill the memory: some are told so, and the others go on. */
-TEST_IN(set_up, tear_down, test_many_unfinished_lines)
+TEST_IN(set_up_patient, tear_down, test_many_unfinished_lines)
 {
   struct world *w = *state;
   int fds[8];
