@@ -258,6 +258,20 @@ TEST_IN(setup, teardown, test_a_pause_begins_a_new_piece_of_work)
 
 #define TEN "1, 1, 1, 1, 1, 1, 1, 1, 1, 1, "
 
+TEST_IN(setup, teardown, test_a_handler_that_catches_the_lack_of_memory_can_answer)
+{
+  struct world *w = *state;
+  const char *source = "require('vortex').on('x', function()\n"
+                       "  local reply = { ok = true }\n"
+                       "  pcall(function() local t while true do t = { t } end end)\n"
+                       "  return reply\n"
+                       "end)";
+  assert_int_equal(load(w, source, 0), 0);
+  init(w);
+  ask(w, "x");
+  expect_part(&w->env.out, "\"ok\":true");
+}
+
 TEST_IN(setup, teardown, test_a_handler_that_takes_all_memory_fails_alone)
 {
   static const char *const greedy[] = {
