@@ -2,7 +2,6 @@
  * request only to refuse it takes processor time from accepted ones: an overloaded member stops reading instead. */
 #include "cluster/clients.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -400,11 +399,7 @@ static void on_client(void *arg, int fd, const struct sockaddr *from, bool scarc
     reject_connection(c, fd, scarce);
     return;
   }
-  if (scarce) { /* moves to the descriptor that has become free: its own is reserved */
-    int lower = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    close(fd);
-    fd = lower;
-  }
+  fd = scarce ? listener_reuse_descriptor(fd) : fd;
   struct client *client = memory_must(calloc(1, sizeof *client));
   client->clients = c;
   client->number = ++c->numbers;

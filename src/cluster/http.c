@@ -57,7 +57,7 @@ struct http {
   uv_timer_t late;              /* finds requests without a reply; active while there are unanswered ones */
   struct list waiting;          /* requests in the cluster; their connections are suspended */
   size_t held;                  /* bytes of all request bodies in memory */
-  struct list idle_connections; /* connections without a request, the longest idle one first */
+  struct list idle_connections; /* connections without a complete request, the longest silent one first */
   unsigned connection_count;    /* number of all connections */
   bool has_closed;              /* a connection has closed since the last MHD_run() */
   struct buf scratch;
@@ -81,10 +81,10 @@ struct exchange {
   struct MHD_Connection *connection;
   const struct page *page; /* NULL = /rpc */
   struct buf body;
-  uint64_t begun_ms;
-  size_t received;  /* bytes of the body, including discarded ones */
-  unsigned refusal; /* status of the response if the body is discarded; 0 = it is kept */
-  uint64_t ticket;  /* of clients_request(); 0 = not waiting for a reply */
+  uint64_t period_ms; /* start of the period in which the body's rate is measured */
+  size_t received;    /* bytes of the body in that period, including discarded ones */
+  unsigned refusal;   /* status of the response if the body is discarded; 0 = it is kept */
+  uint64_t ticket;    /* of clients_request(); 0 = not waiting for a reply */
   uint64_t asked_ms;
   bool answered;
   unsigned status;
@@ -339,14 +339,20 @@ static enum MHD_Result ask(struct exchange *e)
 static enum MHD_Result take_piece(struct exchange *e, struct slice piece)
 {
   struct http *h = e->http;
-  uint64_t took_ms = uv_now(h->config.loop) - e->begun_ms;
+  uint64_t took_ms = uv_now(h->config.loop) - e->period_ms;
   e->received += piece.len;
-  if (took_ms >= h->body_ms && e->received < took_ms / 1000 * HTTP_BODY_RATE) {
-    return MHD_NO;
+  if (took_ms >= h->body_ms) { /* each period counts alone: in an average, 15 MiB at once would pay for eight hours */
+    if (e->received < took_ms / 1000 * HTTP_BODY_RATE) {
+      return MHD_NO;
+    }
+    e->period_ms += took_ms;
+    e->received = 0;
   }
+  mark_idle(h, e->connection);
+  bool is_large = e->body.len + piece.len > CLIENTS_SHARE;
   if (e->refusal == 0 && e->body.len + piece.len > h->config.body_max_bytes) {
     e->refusal = 413;
-  } else if (e->refusal == 0 && h->held > e->body.len && h->held + piece.len > HTTP_BODIES_MAX) {
+  } else if (e->refusal == 0 && is_large && h->held > e->body.len && h->held + piece.len > HTTP_BODIES_MAX) {
     e->refusal = 503;
   }
   if (e->refusal != 0) {
@@ -370,12 +376,12 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     const struct page *page;
     unsigned status;
     const char *wrong = reject_reason(h, connection, path, method, &page, &status);
-    list_remove(&connection_of(h, connection)->in_idle);
+    mark_idle(h, connection);
     if (wrong != NULL) {
       return refuse(h, connection, status, wrong);
     }
     e = memory_must(calloc(1, sizeof *e));
-    *e = (struct exchange){.http = h, .connection = connection, .page = page, .begun_ms = uv_now(h->config.loop)};
+    *e = (struct exchange){.http = h, .connection = connection, .page = page, .period_ms = uv_now(h->config.loop)};
     *context = e;
     set_patience(e, h->body_ms);
     return MHD_YES;
@@ -389,6 +395,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     return answer(h, connection, e->status, buf_slice(&e->reply),
                   e->page != NULL && e->page->text != NULL ? "text/plain; version=0.0.4" : "application/json");
   }
+  list_remove(&connection_of(h, connection)->in_idle);
   set_patience(e, h->config.idle_ms);
   return e->refusal == 0
              ? ask(e)

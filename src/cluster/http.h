@@ -17,8 +17,8 @@
 #define HTTP_CONNECTIONS_MAX 1000  /* the last eighth is for new ones: if it is used, the longest idle connection is closed */
 #define HTTP_IDLE_MS         60000 /* until an idle connection is closed, and an unanswered request gets a 504 */
 
-/* Limits of incomplete requests: bytes of all their bodies (beyond, a 503), milliseconds without data, and bytes per second that a body
- * must reach after that time. The last two are those of Apache's mod_reqtimeout. */
+/* Limits of incomplete requests: bytes of all their bodies (beyond, a 503 for those above CLIENTS_SHARE), milliseconds without data,
+ * and bytes per second that a body must reach in each period of that length. The last two are those of Apache's mod_reqtimeout. */
 #define HTTP_BODIES_MAX (256u << 20)
 #define HTTP_BODY_MS    20000
 #define HTTP_BODY_RATE  500

@@ -79,6 +79,13 @@ void listener_start(struct listener *l, uv_loop_t *loop, const struct listener_c
   uv_poll_start(&l->poll, UV_READABLE, on_poll);
 }
 
+int listener_reuse_descriptor(int fd)
+{
+  int lower = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  close(fd);
+  return lower;
+}
+
 void listener_stop(struct listener *l)
 {
   if (!uv_is_closing((uv_handle_t *)&l->poll)) {

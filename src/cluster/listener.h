@@ -35,6 +35,9 @@ struct listener {
 /* Copies config and takes fd, a listening socket. `l` must not move until the loop has closed its handles. */
 void listener_start(struct listener *l, uv_loop_t *loop, const struct listener_config *config, int fd);
 
+/* Moves a `scarce` connection to the descriptor of one that was just closed for it. Takes fd; returns the new one. */
+int listener_reuse_descriptor(int fd);
+
 /* Accepts no more connections. May be called twice. */
 void listener_stop(struct listener *l);
 

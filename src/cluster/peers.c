@@ -162,10 +162,11 @@ static bool drop_oldest_silent(struct peers *p)
 static void on_inbound(void *arg, int fd, const struct sockaddr *from, bool scarce)
 {
   struct peers *p = arg;
-  if (scarce || (p->inbound >= PEERS_INBOUND_MAX && !drop_oldest_silent(p))) {
+  if ((scarce || p->inbound >= PEERS_INBOUND_MAX) && !drop_oldest_silent(p)) {
     close(fd);
     return;
   }
+  fd = scarce ? listener_reuse_descriptor(fd) : fd;
   dial_set_options(fd);
   struct link *l = new_link(p, fd, false);
   if (l != NULL) {

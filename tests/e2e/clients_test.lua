@@ -215,6 +215,28 @@ function TestRoom:test_requests_over_http_without_an_end_give_way()
   lu.assertNil(unfinished[100].ended)
 end
 
+local POST_HEAD = "POST /rpc HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
+
+function TestRoom:test_requests_over_http_without_their_body_give_way()
+  local c = start_small(STORE)
+  local unfinished = {}
+  for i = 1, 40 do -- 32 have room
+    unfinished[i] = open(c.n1.http_port)
+    unfinished[i].tcp:write(POST_HEAD:format(100) .. "{")
+    lu.assertEquals(post(c.n1.http_port, '{"type":"read","key":"a"}'), 200)
+  end
+  lu.assertEvalToTrue(unfinished[1].ended)
+  lu.assertEvalToFalse(unfinished[25].ended)
+end
+
+function TestRoom:test_the_silent_give_way_at_the_members_port()
+  local c = start_small(STORE)
+  for _ = 1, 260 do
+    open(tonumber(c.n1.address:match "%d+$"))
+  end
+  c.n1.process:expect_stderr "too many connections, and no hello on this one yet"
+end
+
 -- The library that speaks HTTP does not listen while all places are taken.
 function TestRoom:test_connections_over_http_that_end_at_once()
   local c = start_small(STORE)
@@ -256,12 +278,11 @@ end
 -- Bodies that are never whole: beyond the limit others are told to come again, and go on once there is room.
 function TestRoom:test_unfinished_bodies()
   local c = members.start { count = 1, http = true, source = STORE, options = { "--client-idle", "3" } }
-  local head = "POST /rpc HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
   local unfinished, written = {}, 0
   local piece = (" "):rep(15 << 20)
   for i = 1, 30 do
     unfinished[i] = open(c.n1.http_port)
-    unfinished[i].tcp:write({ head:format(#piece + 1), piece }, function()
+    unfinished[i].tcp:write({ POST_HEAD:format(#piece + 1), piece }, function()
       written = written + 1
     end)
   end
@@ -279,10 +300,26 @@ function TestRoom:test_unfinished_bodies()
   end
 end
 
+function TestRoom:test_small_bodies_always_have_room()
+  local c = members.start { count = 1, http = true, source = STORE }
+  local piece, written = (" "):rep(8 << 20), 0
+  for _ = 1, 32 do -- exactly the limit
+    open(c.n1.http_port).tcp:write({ POST_HEAD:format(#piece + 1), piece }, function()
+      written = written + 1
+    end)
+  end
+  process.wait_until(function()
+    return written == 32
+  end, 60, "the bodies")
+  for _ = 1, 100 do -- meanwhile the member reads the rest from its sockets
+    lu.assertEquals(post(c.n1.http_port, '{"type":"read","key":"a"}'), 200)
+  end
+end
+
 function TestRoom:test_a_body_that_hardly_comes()
   local c = members.start { count = 1, http = true, source = STORE, options = { "--client-idle", "1" } }
   local slow = open(c.n1.http_port)
-  slow.tcp:write "POST /rpc HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100000\r\n\r\n"
+  slow.tcp:write(POST_HEAD:format(200000) .. (" "):rep(100000)) -- a fast beginning earns no time
   local timer = uv.new_timer()
   timer:start(10, 10, function()
     slow.tcp:write " "
