@@ -6,17 +6,14 @@
 
 /* The checksum is linear: the checksum of a byte is the XOR of those of its bits. Eight numbers therefore define each table, and the
  * compiler computes the rest. Row k, column j: the byte 1 << j followed by k zero bytes. */
-#define BIT(i, bit, value) (((i) >> (bit)&1) != 0 ? (value) : 0u)
+#define BIT(i, bit, value) (((i) >> (bit) & 1) != 0 ? (value) : 0u)
 #define WORD(i, a, b, c, d, e, f, g, h)                                                                                                    \
   (BIT(i, 0, a) ^ BIT(i, 1, b) ^ BIT(i, 2, c) ^ BIT(i, 3, d) ^ BIT(i, 4, e) ^ BIT(i, 5, f) ^ BIT(i, 6, g) ^ BIT(i, 7, h))
 #define FOUR(i, ...)    WORD(i, __VA_ARGS__), WORD((i) + 1, __VA_ARGS__), WORD((i) + 2, __VA_ARGS__), WORD((i) + 3, __VA_ARGS__)
 #define SIXTEEN(i, ...) FOUR(i, __VA_ARGS__), FOUR((i) + 4, __VA_ARGS__), FOUR((i) + 8, __VA_ARGS__), FOUR((i) + 12, __VA_ARGS__)
 #define SIXTY_FOUR(i, ...)                                                                                                                 \
   SIXTEEN(i, __VA_ARGS__), SIXTEEN((i) + 16, __VA_ARGS__), SIXTEEN((i) + 32, __VA_ARGS__), SIXTEEN((i) + 48, __VA_ARGS__)
-#define TABLE(...)                                                                                                                         \
-  {                                                                                                                                        \
-    SIXTY_FOUR(0u, __VA_ARGS__), SIXTY_FOUR(64u, __VA_ARGS__), SIXTY_FOUR(128u, __VA_ARGS__), SIXTY_FOUR(192u, __VA_ARGS__)                \
-  }
+#define TABLE(...) {SIXTY_FOUR(0u, __VA_ARGS__), SIXTY_FOUR(64u, __VA_ARGS__), SIXTY_FOUR(128u, __VA_ARGS__), SIXTY_FOUR(192u, __VA_ARGS__)}
 
 static const uint32_t table[8][256] = {
     TABLE(0xf26b8303, 0xe13b70f7, 0xc79a971f, 0x8ad958cf, 0x105ec76f, 0x20bd8ede, 0x417b1dbc, 0x82f63b78),

@@ -19,7 +19,7 @@ enum {
   CORE_ENTRIES_MAX = 2048,
 };
 
-#define MS(n)     ((uint64_t)(n)*1000000)
+#define MS(n)     ((uint64_t)(n) * 1000000)
 #define TIMEOUT   MS(300) /* the default election timeout */
 #define HEARTBEAT MS(100)
 

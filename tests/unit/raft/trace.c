@@ -99,6 +99,28 @@ static struct raft_configuration configuration(const struct trace *t, size_t i)
 
 /* ---- steps ---- */
 
+/* Prints a message as a line. If the line above differs only in its receivers, it gets one more: 1>2,3. */
+static void put_message(struct trace *t, const char *lead, const struct core_message *m)
+{
+  struct buf line = {0};
+  buf_append_str(&line, lead);
+  trace_put_message(&line, m);
+  buf_append(&line, "\n", 2);
+  const char *receiver = strchr(line.data, '>') + 1;
+  size_t head = (size_t)(receiver - line.data);
+  const char *rest = strchr(receiver, ' ');
+  *buf_reserve(t->out, 1) = '\0';
+  const char *newline = t->out->len > 0 ? memrchr(t->out->data, '\n', t->out->len - 1) : NULL;
+  const char *above = newline != NULL ? newline + 1 : t->out->data;
+  if (strncmp(above, line.data, head) == 0 && strcmp(strchr(above + head, ' '), rest) == 0) {
+    t->out->len -= strlen(rest);
+    buf_printf(t->out, ",%s", receiver);
+  } else {
+    buf_append_str(t->out, line.data);
+  }
+  buf_free(&line);
+}
+
 /* Prints what the node's last step has done, and puts its messages on the way. */
 static void look(struct trace *t, struct core *c, const struct raft_status *before)
 {
@@ -106,9 +128,7 @@ static void look(struct trace *t, struct core *c, const struct raft_status *befo
   while (c->sent.count > 0) {
     struct core_message m;
     core_post_take(&c->sent, 0, &m);
-    buf_append_str(t->out, "  ");
-    trace_put_message(t->out, &m);
-    buf_append_char(t->out, '\n');
+    put_message(t, "  ", &m);
     core_post_add(&t->net, &m.m, m.entries);
     free(m.entries);
   }
@@ -267,17 +287,10 @@ static bool connected(const struct trace *t, const struct raft_message *m)
   return m->to <= TRACE_NODES && t->nodes[m->to] != NULL && t->up[m->to] && t->side[m->from] == t->side[m->to];
 }
 
-static void put_lost(struct trace *t, const struct core_message *m)
-{
-  buf_append_str(t->out, "  lost: ");
-  trace_put_message(t->out, m);
-  buf_append_char(t->out, '\n');
-}
-
 static void deliver(struct trace *t, struct core_message *m)
 {
   if (!connected(t, &m->m)) {
-    put_lost(t, m);
+    put_message(t, "  lost: ", m);
   } else {
     struct core *c = t->nodes[m->m.to];
     struct raft_status before = core_status(c);
@@ -348,7 +361,7 @@ static void do_drop(struct trace *t)
   struct core_post gone = {0};
   take_named(t, &t->net, &gone);
   for (size_t i = 0; i < gone.count; i++) {
-    put_lost(t, &gone.at[i]);
+    put_message(t, "  lost: ", &gone.at[i]);
   }
   core_post_clear(&gone);
 }
