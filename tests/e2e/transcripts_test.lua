@@ -1,7 +1,6 @@
---- The examples against real Maelstrom runs: the requests of the recorded clients are replayed, services and other nodes are played by the
+--- The examples against recorded runs: the requests of the recorded clients are replayed, services and other nodes are played by the
 --- harness. Every request is answered once, in a form that the workload accepts, and the answers add up.
 local lu = require "luaunit"
-local uv = require "luv"
 
 local cluster = require "support.cluster"
 local maelstrom = require "support.maelstrom"
@@ -31,13 +30,19 @@ local RUNS = {
   { transcript = "txn-list-append", example = "txn_list_append_single", ordered = true, alone = true },
 }
 
-local function needed(run)
-  if not transcript.folder() then
-    lu.skip "no ../shared/transcripts beside the checkout"
+local function script_of(run)
+  return ("%s/examples/%s.lua"):format(maelstrom.root, run.example)
+end
+
+-- Adds a test for each run and each of its recordings.
+local function for_each_run(case, test)
+  for _, run in ipairs(RUNS) do
+    for origin, folder in pairs(transcript.folders) do -- order-free
+      case[("test_%s_%s_on_%s"):format(origin, run.transcript, run.example)] = function()
+        test(run, transcript.load(folder .. "/" .. run.transcript))
+      end
+    end
   end
-  local path = ("%s/examples/%s.lua"):format(maelstrom.root, run.example)
-  lu.assertNotNil(uv.fs_stat(path), path .. " is missing")
-  return path
 end
 
 -- As Maelstrom's clients do it: each waits for an answer before it asks again.
@@ -64,7 +69,7 @@ end
 
 local function replay_on_cluster(run, ids, requests)
   local workload = run.workload or run.transcript
-  local c = cluster.start { script = needed(run), ids = ids, workload = workload, seed = #requests + 1 }
+  local c = cluster.start { script = script_of(run), ids = ids, workload = workload, seed = #requests + 1 }
   local exchanges = replay(c, requests)
   lu.assertEquals(#exchanges, #requests)
   verdict[workload](exchanges, ids, function(id, body)
@@ -79,23 +84,19 @@ end
 
 local TestReplay = suite.case "TestReplay"
 
-for _, run in ipairs(RUNS) do
-  TestReplay[("test_%s_on_%s"):format(run.transcript, run.example)] = function()
-    needed(run)
-    local nodes = transcript.load(run.transcript)
-    if not run.alone then
-      local requests = transcript.merged(nodes)
-      lu.assertTrue(#requests > 30, "the transcript has requests")
-      return replay_on_cluster(run, nodes[1].ids, requests)
-    end
-    for _, node in ipairs(nodes) do
-      for _, msg in ipairs(node.requests) do
-        msg.dest = "n0"
-      end
-      replay_on_cluster(run, { "n0" }, node.requests)
-    end
+for_each_run(TestReplay, function(run, nodes)
+  if not run.alone then
+    local requests = transcript.merged(nodes)
+    lu.assertTrue(#requests > 30, "the transcript has requests")
+    return replay_on_cluster(run, nodes[1].ids, requests)
   end
-end
+  for _, node in ipairs(nodes) do
+    for _, msg in ipairs(node.requests) do
+      msg.dest = "n0"
+    end
+    replay_on_cluster(run, { "n0" }, node.requests)
+  end
+end)
 
 local TestFlood = suite.case "TestFlood"
 
@@ -119,7 +120,7 @@ end
 local function flood_node(run, recorded)
   local s = services.new(7)
   local node = maelstrom.start {
-    script = needed(run),
+    script = script_of(run),
     id = recorded.id,
     ids = run.alone and { recorded.id } or recorded.ids,
     workload = run.workload or run.transcript,
@@ -139,7 +140,7 @@ end
 -- All nodes: what waits for others gets its answers from them.
 local function flood_cluster(run, nodes)
   local c = cluster.start {
-    script = needed(run),
+    script = script_of(run),
     ids = nodes[1].ids,
     workload = run.workload or run.transcript,
     seed = 7,
@@ -154,15 +155,11 @@ local function flood_cluster(run, nodes)
   c:finish()
 end
 
-for _, run in ipairs(RUNS) do
-  TestFlood[("test_%s_on_%s"):format(run.transcript, run.example)] = function()
-    needed(run)
-    local nodes = transcript.load(run.transcript)
-    if not run.ordered then
-      return flood_cluster(run, nodes)
-    end
-    for _, recorded in ipairs(nodes) do
-      flood_node(run, recorded)
-    end
+for_each_run(TestFlood, function(run, nodes)
+  if not run.ordered then
+    return flood_cluster(run, nodes)
   end
-end
+  for _, recorded in ipairs(nodes) do
+    flood_node(run, recorded)
+  end
+end)

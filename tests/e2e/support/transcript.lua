@@ -1,5 +1,4 @@
---- Real Maelstrom runs, as recorded: what the clients asked of each node. They lie beside the checkout, in ../shared/transcripts; who does
---- not have them cannot run what needs them.
+--- Recorded runs: what the clients asked of each node.
 local uv = require "luv"
 
 local json = require "support.json"
@@ -7,11 +6,11 @@ local maelstrom = require "support.maelstrom"
 
 local M = {}
 
---- The folder of the transcripts, or nil.
-function M.folder()
-  local path = maelstrom.root .. "/../shared/transcripts"
-  return uv.fs_stat(path) and path or nil
-end
+--- The folders of transcripts, by name: the project's own, and those of the real Maelstrom if they lie beside the checkout.
+M.folders = {
+  simulated = maelstrom.root .. "/tests/data/transcripts",
+  maelstrom = uv.fs_realpath(maelstrom.root .. "/../shared/transcripts"),
+}
 
 local function read_node(path)
   local requests, init = {}, nil
@@ -45,8 +44,7 @@ local function drop_forwarded(nodes)
 end
 
 --- The nodes of a run, in the order of their ids: { id, ids, requests }.
-function M.load(workload)
-  local folder = M.folder() .. "/" .. workload
+function M.load(folder)
   local nodes = {}
   for name, kind in uv.fs_scandir_next, assert(uv.fs_scandir(folder)) do
     if kind == "file" and name:find "%.in%.ndjson$" then
