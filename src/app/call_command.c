@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "app/options.h"
+#include "base/encoding.h"
 #include "base/escape.h"
 #include "base/memory.h"
 #include "base/utf8.h"
@@ -104,6 +105,9 @@ struct call {
   struct buf out;
   struct buf in;
   struct buf input; /* lines from stdin */
+  struct buf raw;   /* bytes from stdin that are not converted to UTF-8 yet */
+  bool knows_encoding;
+  enum encoding encoding;
   bool input_ended;
   struct request window[WINDOW];
   uint64_t first; /* oldest request that is not printed */
@@ -172,6 +176,7 @@ static bool add_request(struct call *c, struct slice body)
   struct json_envelope e;
   struct json_error error;
   struct buf scratch = {0};
+  encoding_detect(&body); /* drops the byte-order mark of "$(cat FILE)" */
   size_t lead = json_lead(body);
   body = slice_of(body.ptr + lead, body.len - lead);
   int bad = json_body_scan(body, &scratch, &e, &error);
@@ -370,9 +375,18 @@ static void write_requests(struct call *c)
 
 static void read_input(struct call *c)
 {
-  ssize_t n = read(STDIN_FILENO, buf_reserve(&c->input, READ_BYTES), READ_BYTES);
+  ssize_t n = read(STDIN_FILENO, buf_reserve(&c->raw, READ_BYTES), READ_BYTES);
   c->input_ended = n <= 0;
-  c->input.len += n > 0 ? (size_t)n : 0;
+  c->raw.len += n > 0 ? (size_t)n : 0;
+  struct slice text = buf_slice(&c->raw);
+  if (!c->knows_encoding) {
+    if (text.len < 4 && !c->input_ended) { /* encoding_detect() needs them, and no request is that short */
+      return;
+    }
+    c->encoding = encoding_detect(&text);
+    c->knows_encoding = true;
+  }
+  buf_consume(&c->raw, c->raw.len - text.len + encoding_convert(&c->input, c->encoding, text));
   if (c->input_ended && c->input.len > 0 && c->input.data[c->input.len - 1] != '\n') {
     buf_append_char(&c->input, '\n');
   }
@@ -496,6 +510,7 @@ static void free_call(struct call *c)
   buf_free(&c->out);
   buf_free(&c->in);
   buf_free(&c->input);
+  buf_free(&c->raw);
   free(c);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "app/read_file.h"
+#include "base/encoding.h"
 #include "lab/run/print.h"
 
 #define SIZE_MAX_BYTES (1u << 20)
@@ -52,6 +53,7 @@ bool config_file_read(const char *path, const struct command_line *c, void *targ
     lab_print(stderr, "vortex-lua: --config: %s: %s", path, text->len > SIZE_MAX_BYTES ? "too long" : strerror(errno));
     return false;
   }
+  encoding_to_utf8(text);
   unsigned number = 0;
   for (char *line = text->data; line != NULL;) {
     char *next = strchr(line, '\n');

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/encoding.h"
 #include "sim/sim.h"
 
 static bool is_blank(char c)
@@ -38,16 +39,46 @@ static struct slice take_line(struct slice *text)
   return line;
 }
 
-/* Extracts the text of a comment line. Returns false at the first line of code. */
-static bool comment_of(struct slice line, bool first, struct slice *out)
+/* Length of the long bracket at the start of a text: "[[" or "[==[" for '['. 0 = there is none. */
+static size_t bracket_len(struct slice text, char bracket)
+{
+  size_t n = 1;
+  while (n < text.len && text.ptr[n] == '=') {
+    n++;
+  }
+  return n < text.len && text.ptr[0] == bracket && text.ptr[n] == bracket ? n + 1 : 0;
+}
+
+/* The part of a line within a long comment whose bracket has *open characters. Sets *open to 0 if the comment ends in it. */
+static struct slice long_comment(struct slice line, size_t *open)
+{
+  for (size_t i = 0; i < line.len; i++) {
+    if (bracket_len(slice_of(line.ptr + i, line.len - i), ']') == *open) {
+      *open = 0;
+      line.len = i;
+    }
+  }
+  return line;
+}
+
+/* Extracts the text of a comment line. Returns false at the first line of code. *open: as for long_comment(); 0 = outside of one. */
+static bool comment_of(struct slice line, bool first, size_t *open, struct slice *out)
 {
   line = trimmed(line);
   if (line.len == 0 || (first && line.len >= 2 && memcmp(line.ptr, "#!", 2) == 0)) {
     *out = SLICE("");
     return true;
   }
-  if (line.len < 2 || memcmp(line.ptr, "--", 2) != 0) {
-    return false;
+  if (*open == 0) {
+    if (line.len < 2 || memcmp(line.ptr, "--", 2) != 0) {
+      return false;
+    }
+    *open = bracket_len(slice_of(line.ptr + 2, line.len - 2), '[');
+    line = slice_of(line.ptr + 2 + *open, line.len - 2 - *open);
+  }
+  if (*open > 0) {
+    *out = trimmed(long_comment(line, open));
+    return true;
   }
   while (line.len > 0 && line.ptr[0] == '-') {
     line.ptr++;
@@ -228,8 +259,9 @@ void lab_header_parse(struct slice text, const char *path, struct lab_header *ou
   *out = (struct lab_header){0};
   struct buf command = {0}; /* a line and its continuations */
   bool goes_on = false;
+  size_t open = 0;
   struct slice comment;
-  for (bool first = true; text.len > 0 && comment_of(take_line(&text), first, &comment); first = false) {
+  for (bool first = true; text.len > 0 && comment_of(take_line(&text), first, &open, &comment); first = false) {
     goes_on = comment.len > 0 && comment.ptr[comment.len - 1] == '\\';
     buf_append(&command, comment.ptr, comment.len - goes_on);
     buf_append_char(&command, ' ');
@@ -253,10 +285,10 @@ void lab_header_read(const char *path, struct lab_header *out)
   if (f == NULL) {
     return;
   }
-  char *text = malloc(LAB_HEADER_BYTES);
-  if (text != NULL) {
-    lab_header_parse(slice_of(text, fread(text, 1, LAB_HEADER_BYTES, f)), path, out);
-    free(text);
-  }
+  struct buf text = {0};
+  text.len = fread(buf_reserve(&text, LAB_HEADER_BYTES), 1, LAB_HEADER_BYTES, f);
+  encoding_to_utf8(&text);
+  lab_header_parse(buf_slice(&text), path, out);
+  buf_free(&text);
   fclose(f);
 }

@@ -4,6 +4,8 @@
  *   -- maelstrom test -w broadcast --bin ./broadcast.lua --node-count 5 \
  *   --   --rate 10
  *
+ * It may stand in `--[[ ]]`, too.
+ *
  * The first command with a workload counts. If the workload is a file (with a slash, or ending in .lua), its path is relative to the folder
  * in which the command works, which follows from the path of the script in the command: with `vortex-lua test -w load/bank.lua
  * examples/bank.lua` in /x/examples/bank.lua, it is /x/load/bank.lua. If the command does not name the script, the path is relative to the

@@ -145,3 +145,13 @@ TEST(test_files)
   lab_header_read("/tmp", &h);
   assert_string_equal(h.workload, "");
 }
+
+TEST(test_a_long_comment)
+{
+  assert_says("--[[ maelstrom test -w echo --node-count 2]]\n", "echo", 2);
+  assert_says("--[[\r\nA service.\r\n\r\n  maelstrom test -w kafka \\\r\n  --node-count 2\r\n--]]\r\n", "kafka", 2);
+  assert_says("--[==[\nt[a[1]]\nvortex-lua test -w echo\n]==]\n", "echo", 0);
+  assert_says("--[[ A licence.\n]]\n-- vortex-lua test -w echo\n", "echo", 0);
+  assert_says("--[[ A licence. ]]\nlocal x\n-- vortex-lua test -w echo\n", "", 0);
+  assert_says("---[[\nvortex-lua test -w echo\n", "", 0);
+}
