@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "app/read_file.h"
 #include "host/log.h"
 #include "lab/run/print.h"
 
@@ -27,6 +28,7 @@ static bool parse_data(const struct option_row *row, const char *text, void *fie
 
 static const struct option_row rows[] = {
     {.help = "Usage: vortex-lua [options] SCRIPT [ARGS...]\n"
+             "       vortex-lua new NAME\n"
              "       vortex-lua test [options] SCRIPT [-- ARGS...]\n"
              "       vortex-lua check -w WORKLOAD HISTORY...\n"
              "       vortex-lua serve --id ID --cluster LIST --data DIR [options] SCRIPT [ARGS...]\n"
@@ -35,6 +37,7 @@ static const struct option_row rows[] = {
              "       vortex-lua log [options] DIR\n"
              "\n"
              "Runs a Lua script as a node that speaks Maelstrom's protocol on stdin and stdout.\n"
+             "The SCRIPT - is read from stdin. `new` writes a first service and its test.\n"
              "`test` runs it as a whole simulated cluster, under faults, and judges what clients\n"
              "saw; `check` judges a history that was stored; `serve` runs it as a member of a real\n"
              "cluster. Of such a cluster, `call` asks a member something, `cluster` shows and changes\n"
@@ -57,7 +60,7 @@ static const struct option_row rows[] = {
              "temporary directory, for the parent process's lifetime (default: auto)"},
     {"--lua-path", "DIR", option_text, AT(library), .help = "take vortex's own Lua files from DIR instead of the binary"},
     OPTION_HELP("this text"),
-    OPTION_VERSION("the version"),
+    OPTION_VERSION("the version (also -v)"),
     {.help = "\n"
              "Examples:\n"
              "  vortex-lua echo.lua < requests.jsonl\n"
@@ -83,6 +86,12 @@ bool options_parse_script(struct options *o, int argc, char **argv, const char *
   o->script = argv[0];
   o->argv = (const char *const *)(argv + 1);
   o->argc = argc - 1;
+  if (strcmp(o->script, "-") == 0) {
+    int fd = app_copy_stdin();
+    snprintf(o->stdin_copy, sizeof o->stdin_copy, "/dev/fd/%d", fd);
+    o->script = o->stdin_copy;
+    return fd >= 0;
+  }
   return true;
 }
 

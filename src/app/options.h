@@ -20,6 +20,7 @@ struct options {
   const char *library;            /* folder searched before the embedded library, or NULL */
   const struct node_skips *skips; /* log entries to skip; NULL = the command has no such option */
   const char *script;
+  char stdin_copy[32];     /* its path, if it is "-" */
   const char *const *argv; /* the script's arguments; borrowed from main's */
   int argc;
 };

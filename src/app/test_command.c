@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "app/test_options.h"
+#include "app/watch.h"
 #include "lab/campaign/campaign.h"
 #include "lab/run/pictures.h"
 #include "script/script.h"
@@ -94,40 +95,50 @@ static void exec_worker(void *arg, int tasks_fd, int results_fd, unsigned number
   free(argv); /* execvp() has failed */
 }
 
+static int run_campaign(struct test_options *o, int argc, char **argv)
+{
+  struct test t = {.options = o, .argc = argc, .argv = argv};
+  if (o->watch && o->tasks_fd < 0 && !watch_fork_on_save(&o->lab)) {
+    return LAB_EXIT_BROKEN;
+  }
+  if (!test_options_read_script(o)) {
+    return LAB_EXIT_UNKNOWN;
+  }
+  if (o->tasks_fd >= 0) {
+    lab_worker_serve(
+        &(struct lab_worker){.tasks_fd = o->tasks_fd, .results_fd = o->results_fd, .run = run, .arg = &t, .progress = lab_progress});
+  }
+  struct lab_campaign campaign = {
+      .options = &o->lab,
+      .swarm = o->swarm,
+      .first = o->first,
+      .last = o->last,
+      .budget_ns = o->budget_ns,
+      .jobs = o->jobs,
+      .shrink = o->shrink,
+      .replays = o->replay_file != NULL,
+      .keep = o->keep,
+      .report = o->report,
+      .diagram = o->diagram,
+      .json = o->json,
+      .junit = o->junit,
+      .out = stdout,
+      .command = o->command,
+      .command_count = o->command_count,
+      .run = run,
+      .run_arg = &t,
+      .progress = lab_progress,
+      .exec = exec_worker,
+  };
+  t.campaign = &campaign;
+  return lab_campaign_run(&campaign);
+}
+
 int app_test(int argc, char **argv)
 {
   struct test_options o;
   enum options_result parsed = test_options_parse(&o, argc, argv);
-  int status = parsed == OPTIONS_DONE ? 0 : LAB_EXIT_BROKEN;
-  struct test t = {.options = &o, .argc = argc, .argv = argv};
-  if (parsed == OPTIONS_RUN && o.tasks_fd >= 0) {
-    lab_worker_serve(
-        &(struct lab_worker){.tasks_fd = o.tasks_fd, .results_fd = o.results_fd, .run = run, .arg = &t, .progress = lab_progress});
-  }
-  if (parsed == OPTIONS_RUN) {
-    struct lab_campaign campaign = {
-        .options = &o.lab,
-        .swarm = o.swarm,
-        .first = o.first,
-        .last = o.last,
-        .budget_ns = o.budget_ns,
-        .jobs = o.jobs,
-        .shrink = o.shrink,
-        .replays = o.replay_file != NULL,
-        .keep = o.keep,
-        .report = o.report,
-        .diagram = o.diagram,
-        .out = stdout,
-        .command = o.command,
-        .command_count = o.command_count,
-        .run = run,
-        .run_arg = &t,
-        .progress = lab_progress,
-        .exec = exec_worker,
-    };
-    t.campaign = &campaign;
-    status = lab_campaign_run(&campaign);
-  }
+  int status = parsed == OPTIONS_RUN ? run_campaign(&o, argc, argv) : parsed == OPTIONS_DONE ? 0 : LAB_EXIT_BROKEN;
   test_options_free(&o);
   return status;
 }

@@ -14,6 +14,7 @@
 
 #include "app/read_file.h"
 #include "base/buf.h"
+#include "lab/campaign/infer.h"
 #include "lab/run/print.h"
 
 #define JOBS_MAX     1024
@@ -21,6 +22,8 @@
 #define CLIENTS_MAX  100000
 #define SCENARIO_MAX (256u << 20) /* bytes */
 #define COUNT_MAX    1000000
+
+#define WORKLOAD_VARIABLE "VORTEX_TEST_WORKLOAD" /* gives newly executed workers the workload that their parent found */
 
 /* Flags of rows, above LAB_GIVEN_*. */
 enum {
@@ -74,16 +77,24 @@ static bool parse_nodes(const struct option_row *row, const char *text, void *fi
   return true;
 }
 
-/* "n2" or "n2:raft". Whether the node exists is known only when the number of nodes has been drawn. */
+/* The run checks the names: which nodes exist is known only when their number has been drawn. */
 static bool parse_view(const struct option_row *row, const char *text, void *field)
 {
-  struct lab_config *base = field;
-  size_t digits = text[0] == 'n' ? strspn(text + 1, "0123456789") : 0;
-  const char *rest = text + 1 + digits;
-  base->view = text;
-  base->color = isatty(STDERR_FILENO) && getenv("NO_COLOR") == NULL;
-  return (digits > 0 && (strcmp(rest, "") == 0 || strcmp(rest, ":raft") == 0)) ||
-         app_report_bad_value(row->name, "a node, such as n2, or n2:raft to see its messages of Raft, too,", text);
+  struct test_options *o = field;
+  (void)row;
+  if (o->view.len > 0) {
+    o->view.data[o->view.len - 1] = ',';
+  }
+  buf_append(&o->view, text, strlen(text) + 1);
+  o->lab.base.view = o->view.data;
+  o->lab.base.color = isatty(STDERR_FILENO) && getenv("NO_COLOR") == NULL;
+  return true;
+}
+
+static bool parse_merge(const struct option_row *row, const char *text, void *field)
+{
+  *(uint64_t *)field = UINT64_MAX;
+  return strcmp(text, "never") == 0 || option_positive_seconds(row, text, field);
 }
 
 static bool parse_node_count(const struct option_row *row, const char *text, void *field)
@@ -221,11 +232,12 @@ static const struct option_row rows[] = {
              "\n"
              "Without -w and --node-count, those of the first such command line in SCRIPT's\n"
              "leading comment are taken; with -w from there, --consistency-models, too.\n"
+             "Without either, SCRIPT's handlers decide the workload. The SCRIPT - is stdin.\n"
              "\n"
              "Workload:"},
     {"--workload", "NAME", option_text, RUN(workload), .flags = LAB_GIVEN_WORKLOAD, .letters = "w",
      .help = "echo, unique-ids, broadcast, g-set, g-counter,\n"
-             "pn-counter, kafka, lin-kv (the default),\n"
+             "pn-counter, kafka, lin-kv,\n"
              "txn-list-append or txn-rw-register; or a file\n"
              "with one of your own, such as ./mine.lua\n"
              "(docs/workloads.md)"},
@@ -266,10 +278,12 @@ static const struct option_row rows[] = {
              "node and a service (default: 0)"},
     {"--latency-dist", "NAME", parse_distribution, RUN(latency.dist), .flags = LAB_GIVEN_DISTRIBUTION,
      .help = "constant (default), uniform, exponential, heavy"},
-    {"--seq-kv-window", "N", option_count, RUN(seq_window), .max = COUNT_MAX, .help = "how many past states seq-kv may show (default: 32)"},
-    {"--lww-kv-merge", "SECONDS", option_positive_seconds, RUN(lww_merge_ns),
-     .help = "mean time between merges of lww-kv's replicas\n"
-             "(default: 1)"},
+    {"--seq-kv-window", "N", option_count, RUN(seq_window), .max = COUNT_MAX,
+     .help = "a kinder seq-kv than Maelstrom's: it shows one of\n"
+             "its last N states, and never goes back"},
+    {"--lww-kv-merge", "SECONDS", parse_merge, RUN(lww_merge_ns),
+     .help = "mean time between merges of lww-kv's replicas, or\n"
+             "never (the default, as in Maelstrom)"},
     {"--rpc-timeout", "SECONDS", option_positive_seconds, RUN(rpc_timeout_ns), .help = "default timeout of an RPC (default: 1)"},
     {"--late-reply", "SECONDS", option_seconds, RUN(late_reply_ns),
      .help = "drop answers to requests older than this\n"
@@ -285,8 +299,8 @@ static const struct option_row rows[] = {
              "partitions also halves, ring, bridge (default:\n"
              "drawn each time)"},
     {"--nemesis-interval", "SECONDS", option_positive_seconds, RUN(nemesis_interval_ns), .flags = LAB_GIVEN_INTERVAL,
-     .help = "mean time from a fault to its end, and from\n"
-             "there to the next one (default: 10)"},
+     .help = "mean length of faults and of the time between\n"
+             "them (default: 10)"},
     {.help = "\nSeeds:"},
     {"--seed", "N", parse_seed, AT(first), .flags = THIS_ONCE | GIVEN_SEED, .help = "one run, of this seed (default: a fresh one)"},
     {"--seeds", "N|A-B", parse_seeds, .flags = THIS_ONCE,
@@ -306,6 +320,9 @@ static const struct option_row rows[] = {
              "possible (default: if one seed is run). In a\n"
              "campaign, the run to look at first"},
     {"--no-shrink", NULL, parse_shrink, AT(shrink), .flags = WITH_REPLAY | GIVEN_SHRINK, .help = "leave it as it is"},
+    {"--watch", NULL, option_flag, AT(watch), .flags = WITH_REPLAY | THIS_ONCE,
+     .help = "run the same seeds again on every save of SCRIPT,\n"
+             "its workload, or a Lua file beside it"},
     {"--replay", "FILE", option_text, AT(replay_file), .flags = WITH_REPLAY,
      .help = "run what --shrink has left, a scenario, instead of\n"
              "a seed. It says all about the run"},
@@ -315,15 +332,17 @@ static const struct option_row rows[] = {
              "happened, message by message. In a campaign, about\n"
              "the run to look at first"},
     {"--diagram", "FILE", option_path, AT(diagram), .flags = WITH_REPLAY | THIS_ONCE, .help = "its picture alone (SVG): what went wrong"},
+    {"--json", "FILE", option_path, AT(json), .flags = WITH_REPLAY | THIS_ONCE, .help = "the result as JSON"},
+    {"--junit", "FILE", option_path, AT(junit), .flags = WITH_REPLAY | THIS_ONCE, .help = "the result as JUnit's XML"},
     {"--keep", "DIR", option_path, AT(keep), .flags = WITH_REPLAY,
      .help = "write DIR/seed-N/: history, messages, logs of the\n"
              "nodes, report. In a campaign, of the first 20 seeds\n"
              "that fail. A scenario goes there, too"},
     {"--until", "SECONDS", option_positive_seconds, RUN(until_ns), .flags = WITH_REPLAY,
      .help = "stop the run at this time, and judge it so far"},
-    {"--node", "NAME", parse_view, AT(lab.base), .flags = WITH_REPLAY,
-     .help = "show what this node gets, sends and logs; NAME:raft\n"
-             "shows its messages of Raft, too"},
+    {"--node", "NAME,...", parse_view, .flags = WITH_REPLAY,
+     .help = "show what these nodes or services get, send and\n"
+             "log, or all; NAME:raft adds messages of Raft"},
     {"--log-stderr", NULL, option_flag, RUN(log_stderr), .flags = WITH_REPLAY, .help = "show what nodes log"},
     {"--log-net-send", NULL, option_flag, RUN(log_net_send), .flags = WITH_REPLAY, .help = "show messages as they are sent"},
     {"--log-net-recv", NULL, option_flag, RUN(log_net_recv), .flags = WITH_REPLAY, .help = "show messages as they arrive"},
@@ -375,6 +394,18 @@ static bool is_late_option(const char *word)
          (strncmp(word, "--", 2) == 0 && command_line_find(&command_line, slice_of(word + 2, strcspn(word + 2, "="))) != NULL);
 }
 
+/* Replaces stdin by a copy, which worker processes inherit and open anew. */
+static bool take_stdin(struct test_options *o)
+{
+  o->lab.base.script = "/dev/stdin";
+  if (o->watch) {
+    lab_print(stderr, "vortex-lua: --watch needs a script in a file, not on stdin");
+    return false;
+  }
+  int copy = o->tasks_fd >= 0 ? STDIN_FILENO : app_copy_stdin();
+  return copy >= 0 && dup2(copy, STDIN_FILENO) == STDIN_FILENO;
+}
+
 /* Finds the script and its arguments after the options. */
 static bool take_script(struct test_options *o, int argc, char **argv, int at)
 {
@@ -401,10 +432,15 @@ static bool take_script(struct test_options *o, int argc, char **argv, int at)
       lab_print(stderr, "vortex-lua: %s stands behind the script: options come before it, and -- before arguments of the script", argv[i]);
       return false;
     }
+    const char *dot = strrchr(argv[i], '.');
+    if (dot != NULL && strcmp(dot, ".lua") == 0 && o->tasks_fd < 0) {
+      lab_print(stderr, "vortex-lua: %s is not tested: it is an argument of %s. Test one script at a time, or write -- before arguments",
+                argv[i], base->script);
+    }
   }
   base->argv = (const char *const *)(argv + at);
   base->argc = argc - at;
-  return true;
+  return strcmp(base->script, "-") != 0 || take_stdin(o);
 }
 
 /* Returns a random seed, short enough to be typed. */
@@ -536,18 +572,39 @@ enum options_result test_options_parse(struct test_options *o, int argc, char **
   if (o->command == NULL) {
     abort();
   }
-  enum options_result result = parse_all(o, argc, argv);
-  if (result == OPTIONS_RUN) {
-    lab_header_read(o->lab.base.script, &o->lab.header);
-    if (o->tasks_fd < 0) {
-      warn_unused_options(&o->lab);
+  return parse_all(o, argc, argv);
+}
+
+bool test_options_read_script(struct test_options *o)
+{
+  struct lab_header *header = &o->lab.header;
+  lab_header_read(o->lab.base.script, header);
+  if (o->tasks_fd >= 0) {
+    const char *workload = getenv(WORKLOAD_VARIABLE);
+    snprintf(header->workload, sizeof header->workload, "%s", workload != NULL ? workload : "");
+    return true;
+  }
+  if (!(o->lab.given & LAB_GIVEN_WORKLOAD) && header->workload[0] == '\0') {
+    enum lab_inference inference = lab_infer_workload(&o->lab.base, header->workload, sizeof header->workload);
+    if (inference == LAB_INFERRED) {
+      lab_print(stderr, "vortex-lua: the script's handlers fit the workload %s; -w names another", header->workload);
+    } else if (inference == LAB_INFER_NO_MATCH) {
+      lab_print(stderr, "vortex-lua: the script's handlers fit no built-in workload, so it is tested as lin-kv; -w ./FILE.lua names your "
+                        "own (vortex-lua new writes an example)");
+    } else if (inference == LAB_INFER_INTERRUPTED) {
+      return false;
     }
   }
-  return result;
+  setenv(WORKLOAD_VARIABLE, header->workload, 1);
+  if (o->replay_file == NULL) {
+    warn_unused_options(&o->lab);
+  }
+  return true;
 }
 
 void test_options_free(struct test_options *o)
 {
   lab_scenario_free(&o->replay);
+  buf_free(&o->view);
   free(o->command);
 }

@@ -18,6 +18,10 @@ struct test_options {
   const char *keep; /* folder of --keep; NULL = none */
   const char *report;
   const char *diagram;
+  const char *json;
+  const char *junit;
+  bool watch;
+  struct buf view;            /* the values of --node, with commas between them */
   bool shrink;                /* shrink a failing run */
   struct lab_scenario replay; /* the scenario of --replay, to which lab.base points; else empty */
   const char *replay_file;    /* or NULL */
@@ -35,5 +39,8 @@ struct test_options {
 /* Parses the command line; argv[1] is "test". Borrows argv. Call test_options_free() whatever the result is. */
 enum options_result test_options_parse(struct test_options *o, int argc, char **argv);
 void test_options_free(struct test_options *o);
+
+/* Completes the options from the script: its leading comment, or else its handlers. False: interrupted. */
+bool test_options_read_script(struct test_options *o);
 
 #endif

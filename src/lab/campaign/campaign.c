@@ -13,6 +13,7 @@
 #include "lab/campaign/divergence.h"
 #include "lab/campaign/progress.h"
 #include "lab/campaign/report.h"
+#include "lab/campaign/result_files.h"
 #include "lab/campaign/shrink_report.h"
 #include "lab/campaign/summary.h"
 #include "lab/pool/pool.h"
@@ -53,6 +54,7 @@ struct campaign {
   char *only_folder; /* --keep folder of a single run; owned */
   struct buf end;    /* last part of a single run's report, printed after shrinking and pictures */
   struct buf shrunk; /* the shrunk scenario of the reported run; empty = none */
+  struct buf report; /* what was printed, without the line for each failing seed */
   bool can_shrink;   /* the reported run can be shrunk */
   bool gave_up;      /* the first runs were all BROKEN, so other seeds would be, too */
 };
@@ -68,11 +70,17 @@ static bool is_one_run(const struct campaign *s)
 }
 
 /* Prints a text in place of the progress line. */
-static void print(struct campaign *s, const struct buf *text)
+static void show(struct campaign *s, const struct buf *text)
 {
   lab_progress_clear(&s->progress);
   lab_print_text(s->c->out, buf_slice(text));
   fflush(s->c->out);
+}
+
+static void print(struct campaign *s, const struct buf *text)
+{
+  show(s, text);
+  buf_append_slice(&s->report, buf_slice(text));
 }
 
 /* ---- jobs ---- */
@@ -137,7 +145,7 @@ static void print_finding(struct campaign *s, uint64_t seed, bool twice, const c
   if (!is_one_run(s)) {
     struct buf line = {0};
     buf_printf(&line, "seed %" PRIu64 ": %s: %.*s\n", seed, label, (int)reason.len, reason.ptr);
-    print(s, &line);
+    show(s, &line);
     buf_free(&line);
   }
 }
@@ -154,7 +162,7 @@ static void consider(struct campaign *s, uint64_t seed, const struct lab_result 
   sum->shortest_ns = r->virtual_ns;
   buf_clear(&sum->shortest_failure);
   lab_report_head(s->c, seed, &sum->shortest_failure);
-  lab_report_body(r, 0, &sum->shortest_failure);
+  lab_report_body(s->c, r, 0, &sum->shortest_failure);
   lab_report_end(s->c, seed, r, &sum->shortest_failure);
   s->can_shrink = lab_can_shrink(r);
 }
@@ -255,7 +263,7 @@ static void finish_job(struct campaign *s, size_t at, const struct lab_outcome *
   case JOB_KEEP: {
     struct buf report = {0};
     lab_report_head(s->c, j->seed, &report);
-    lab_report_body(&o->result, 0, &report);
+    lab_report_body(s->c, &o->result, 0, &report);
     lab_report_end(s->c, j->seed, &o->result, &report);
     keep_report(j->folder, &report);
     buf_free(&report);
@@ -267,7 +275,7 @@ static void finish_job(struct campaign *s, size_t at, const struct lab_outcome *
 static void finish_only_run(struct campaign *s, uint64_t seed, const struct lab_result *r)
 {
   struct buf report = {0};
-  lab_report_body(r, elapsed_ns(s), &report);
+  lab_report_body(s->c, r, elapsed_ns(s), &report);
   lab_report_end(s->c, seed, r, &s->end);
   print(s, &report);
   if (s->only_folder != NULL) {
@@ -291,12 +299,12 @@ static void finish_run(struct campaign *s, uint64_t seed, const struct lab_outco
   sum->virtual_ns += r->virtual_ns;
   sum->messages += r->messages;
   lab_summary_coverage(sum, buf_slice(&r->coverage));
+  if (r->verdict != LAB_VALID) {
+    print_finding(s, seed, false, lab_verdict_name(r->verdict), buf_slice(&r->reason));
+  }
   if (is_one_run(s)) {
     finish_only_run(s, seed, r);
     return;
-  }
-  if (r->verdict != LAB_VALID) {
-    print_finding(s, seed, false, lab_verdict_name(r->verdict), buf_slice(&r->reason));
   }
   if (r->verdict == LAB_INVALID) {
     consider(s, seed, r);
@@ -465,8 +473,24 @@ static void free_campaign(struct campaign *s)
   free(s->jobs);
   free(s->only_folder);
   buf_free(&s->end);
+  buf_free(&s->report);
   buf_free(&s->shrunk);
   lab_summary_free(&s->summary);
+}
+
+/* Asked before the runs, which may take hours. */
+static bool can_write_files(const struct lab_campaign *c)
+{
+  const char *const paths[] = {c->report, c->diagram, c->json, c->junit};
+  struct buf why = {0};
+  for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+    if (paths[i] != NULL && !lab_is_writable(paths[i], &why)) {
+      lab_print(stderr, "vortex-lua: %.*s", (int)why.len, why.data);
+      buf_free(&why);
+      return false;
+    }
+  }
+  return true;
 }
 
 int lab_campaign_run(const struct lab_campaign *c)
@@ -478,13 +502,7 @@ int lab_campaign_run(const struct lab_campaign *c)
     lab_print(stderr, "vortex-lua: --keep: cannot make the folder %s: %s", c->keep, strerror(errno));
     return LAB_EXIT_BROKEN;
   }
-  struct buf why = {0};
-  if (!lab_pictures_possible(c, &why)) {
-    lab_print(stderr, "vortex-lua: %.*s", (int)why.len, why.data);
-    buf_free(&why);
-    return LAB_EXIT_BROKEN;
-  }
-  if (is_one_run(&s) && !begin_only_run(&s)) {
+  if (!can_write_files(c) || (is_one_run(&s) && !begin_only_run(&s))) {
     return LAB_EXIT_BROKEN;
   }
   enum lab_pool_end end = run_all(&s);
@@ -502,6 +520,9 @@ int lab_campaign_run(const struct lab_campaign *c)
   report(&s, status);
   if (end == LAB_POOL_FAILED) {
     lab_print(stderr, "vortex-lua: cannot make a process: %s", strerror(error));
+    status = LAB_EXIT_BROKEN;
+  }
+  if (!lab_result_files_write(c, &s.summary, status, buf_slice(&s.report)) && status == LAB_EXIT_VALID) {
     status = LAB_EXIT_BROKEN;
   }
   free_campaign(&s);

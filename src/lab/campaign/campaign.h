@@ -23,6 +23,8 @@ struct lab_campaign {
   const char *keep;    /* folder for the files of failing runs, or of a single run in any case; NULL = none */
   const char *report;  /* path of the HTML report on the shortest failure, or on the first run if none failed; NULL = none */
   const char *diagram; /* likewise, of the diagram */
+  const char *json;    /* path of the result as JSON; NULL = none */
+  const char *junit;   /* likewise, as JUnit's XML */
   bool shrink;         /* shrink the shortest failure (lab/shrink/shrink.h) */
   bool replays;        /* the run replays a scenario, so its command needs no seed */
   FILE *out;

@@ -2,38 +2,8 @@
  * keep for every run. */
 #include "lab/campaign/campaign_pictures.h"
 
-#include <errno.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "lab/campaign/campaign.h"
 #include "lab/pool/pool.h"
-
-static bool is_writable(const char *path, struct buf *why)
-{
-  struct buf folder = {0};
-  const char *slash = strrchr(path, '/');
-  size_t len = slash == NULL ? 0 : slash == path ? 1 : (size_t)(slash - path);
-  buf_printf(&folder, "%.*s%c", slash == NULL ? 1 : (int)len, slash == NULL ? "." : path, '\0');
-  struct stat is;
-  bool exists = stat(path, &is) == 0;
-  bool writable = access(exists ? path : folder.data, W_OK) == 0;
-  if (exists && S_ISDIR(is.st_mode)) {
-    writable = false;
-    errno = EISDIR;
-  }
-  if (!writable) {
-    buf_printf(why, "cannot write %s: %s", path, strerror(errno));
-  }
-  buf_free(&folder);
-  return writable;
-}
-
-bool lab_pictures_possible(const struct lab_campaign *c, struct buf *why)
-{
-  return (c->report == NULL || is_writable(c->report, why)) && (c->diagram == NULL || is_writable(c->diagram, why));
-}
 
 struct session {
   struct lab_task tasks[2];

@@ -10,10 +10,6 @@
 
 struct lab_campaign;
 
-/* Whether the requested picture files can be written. If not, appends the reason to *why. Checked before the runs, since a campaign can
- * take hours. */
-bool lab_pictures_possible(const struct lab_campaign *c, struct buf *why);
-
 /* Runs a seed again in its own process, and writes the pictures. `smaller` is the shrunk scenario; empty = none. On failure returns false
  * and appends the reason to *why. */
 bool lab_pictures_take(const struct lab_campaign *c, uint64_t seed, struct slice smaller, struct buf *why);

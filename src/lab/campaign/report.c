@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/escape.h"
 #include "base/utf8.h"
@@ -116,7 +117,7 @@ static void quote_bytes(const char *word, struct buf *out)
   buf_append_char(out, '\'');
 }
 
-static void quote(const char *word, struct buf *out)
+void lab_quote(const char *word, struct buf *out)
 {
   static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_@%+=:,./-";
   if (word[0] != '\0' && word[strspn(word, plain)] == '\0') {
@@ -138,23 +139,25 @@ static void quote(const char *word, struct buf *out)
   buf_append_char(out, '\'');
 }
 
-void lab_campaign_command(const struct lab_campaign *c, uint64_t seed, bool twice, struct buf *out)
+/* The user's command, with `options` behind `vortex-lua test`. */
+static void write_command(const struct lab_campaign *c, const char *options, struct buf *out)
 {
   for (size_t i = 0; i < c->command_count; i++) {
-    if (i > 0) {
-      buf_append_char(out, ' ');
-    }
-    quote(c->command[i], out);
-    if (i == 1 && c->replays) {
-      continue;
-    }
-    if (i == 1 && c->swarm) {
-      buf_printf(out, " --seeds %" PRIu64 "-%" PRIu64, seed,
-                 seed + twice); /* a campaign runs its first seed twice; a range of one seed would be a single run */
-    } else if (i == 1) {
-      buf_printf(out, " --seed %" PRIu64, seed);
-    }
+    buf_append_str(out, i > 0 ? " " : "");
+    lab_quote(c->command[i], out);
+    buf_append_str(out, i == 1 ? options : "");
   }
+}
+
+void lab_campaign_command(const struct lab_campaign *c, uint64_t seed, bool twice, struct buf *out)
+{
+  char options[64] = "";
+  if (c->swarm) { /* a campaign runs its first seed twice; a range of one seed would be a single run */
+    snprintf(options, sizeof options, " --seeds %" PRIu64 "-%" PRIu64, seed, seed + twice);
+  } else if (!c->replays) {
+    snprintf(options, sizeof options, " --seed %" PRIu64, seed);
+  }
+  write_command(c, options, out);
 }
 
 void lab_replay_command(const struct lab_campaign *c, const char *file, struct buf *out)
@@ -162,18 +165,18 @@ void lab_replay_command(const struct lab_campaign *c, const char *file, struct b
   const struct lab_config *base = &c->options->base;
   const char *const words[] = {c->command[0], c->command[1], "--replay", file};
   for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-    quote(words[i], out);
+    lab_quote(words[i], out);
     buf_append_char(out, ' ');
   }
   if (base->library != NULL) {
     buf_append_str(out, "--lua-path ");
-    quote(base->library, out);
+    lab_quote(base->library, out);
     buf_append_char(out, ' ');
   }
-  quote(base->script, out);
+  lab_quote(base->script, out);
   for (int i = 0; i < base->argc; i++) {
     buf_append_str(out, i == 0 ? " -- " : " ");
-    quote(base->argv[i], out);
+    lab_quote(base->argv[i], out);
   }
 }
 
@@ -185,10 +188,29 @@ void lab_report_head(const struct lab_campaign *c, uint64_t seed, struct buf *ou
   lab_draw(c->options, seed, c->swarm, &config);
   buf_printf(out, "seed %" PRIu64 ": ", seed);
   lab_describe(&config, out);
+  if (c->swarm) {
+    buf_printf(out, "\n(--seeds draws the settings that were not given. --seed %" PRIu64 " uses their defaults, and is another run.)",
+               seed);
+  } else if (!c->replays) {
+    buf_printf(out,
+               "\n(--seed uses defaults for the settings that were not given. A campaign draws them: its run is --seeds %" PRIu64
+               "-%" PRIu64 ".)",
+               seed, seed);
+  }
   buf_append_str(out, "\n\n");
 }
 
-void lab_report_body(const struct lab_result *r, uint64_t real_ns, struct buf *out)
+/* People take VALID for a proof. The advice names partitions alone: services that keep their state in memory cannot survive a kill. */
+static void write_advice(const struct lab_campaign *c, struct buf *out)
+{
+  const struct lab_config *base = &c->options->base;
+  if (!c->swarm && !c->replays && base->fault_count == 0 && base->view == NULL && base->until_ns == 0) {
+    buf_append_str(out, ": but one run without faults says little. To look harder: ");
+    write_command(c, " --seeds 100 --nemesis partition --shrink", out);
+  }
+}
+
+void lab_report_body(const struct lab_campaign *c, const struct lab_result *r, uint64_t real_ns, struct buf *out)
 {
   buf_append_slice(out, buf_slice(&r->text));
   if (r->text.len > 0 && r->text.data[r->text.len - 1] != '\n') {
@@ -206,6 +228,8 @@ void lab_report_body(const struct lab_result *r, uint64_t real_ns, struct buf *o
   if (r->reason.len > 0) {
     buf_append_str(out, ": ");
     buf_append_slice(out, buf_slice(&r->reason));
+  } else if (r->verdict == LAB_VALID) {
+    write_advice(c, out);
   }
   buf_append_char(out, '\n');
 }
@@ -220,6 +244,26 @@ void lab_report_end(const struct lab_campaign *c, uint64_t seed, const struct la
 }
 
 /* ---- files ---- */
+
+bool lab_is_writable(const char *path, struct buf *why)
+{
+  struct buf folder = {0};
+  const char *slash = strrchr(path, '/');
+  size_t len = slash == NULL ? 0 : slash == path ? 1 : (size_t)(slash - path);
+  buf_printf(&folder, "%.*s%c", slash == NULL ? 1 : (int)len, slash == NULL ? "." : path, '\0');
+  struct stat is;
+  bool exists = stat(path, &is) == 0;
+  bool writable = access(exists ? path : folder.data, W_OK) == 0;
+  if (exists && S_ISDIR(is.st_mode)) {
+    writable = false;
+    errno = EISDIR;
+  }
+  if (!writable) {
+    buf_printf(why, "cannot write %s: %s", path, strerror(errno));
+  }
+  buf_free(&folder);
+  return writable;
+}
 
 bool lab_make_folder(const char *path)
 {

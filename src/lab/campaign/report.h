@@ -12,7 +12,7 @@ void lab_report_complete(struct lab_outcome *outcome);
 /* The three parts of a report. Head: the seed and the parameters, known before the run. Body: the text of the result, the real time (0 =
  * not measured) and the verdict. End, unless the run is valid: the command that repeats it, as the last line. */
 void lab_report_head(const struct lab_campaign *c, uint64_t seed, struct buf *out);
-void lab_report_body(const struct lab_result *result, uint64_t real_ns, struct buf *out);
+void lab_report_body(const struct lab_campaign *c, const struct lab_result *result, uint64_t real_ns, struct buf *out);
 void lab_report_end(const struct lab_campaign *c, uint64_t seed, const struct lab_result *result, struct buf *out);
 
 /* Appends the command that replays a scenario file. */
@@ -20,6 +20,12 @@ void lab_replay_command(const struct lab_campaign *c, const char *file, struct b
 
 /* "VALID", "INVALID", "UNKNOWN", "BROKEN". Static. */
 const char *lab_verdict_name(enum lab_verdict verdict);
+
+/* Appends a word, quoted for a shell. */
+void lab_quote(const char *word, struct buf *out);
+
+/* Whether a file can be written later. If not, appends the reason. */
+bool lab_is_writable(const char *path, struct buf *why);
 
 /* Creates a folder and its parents. Returns false with errno on failure. */
 bool lab_make_folder(const char *path);

@@ -70,6 +70,7 @@ static int campaign(struct fake *fake, struct lab_campaign c, struct buf *out)
 {
   struct lab_options options;
   lab_options_default(&options);
+  options.base.faults[options.base.fault_count++] = (struct sim_fault_spec){.fault = SIM_FAULT_KILL}; /* as in `command` */
   FILE *f = tmpfile();
   c.options = &options;
   c.out = f;
@@ -121,7 +122,8 @@ TEST(test_a_single_run)
 {
   struct buf out = {0};
   assert_int_equal(campaign(&(struct fake){0}, (struct lab_campaign){.first = 42, .last = 42}, &out), 0);
-  assert_int_equal(strncmp(out.data, "seed 42: lin-kv, 5 nodes n1 to n5, 10 clients, 5/s for 60 s, no latency\n", 72), 0);
+  assert_int_equal(
+      strncmp(out.data, "seed 42: lin-kv, 5 nodes n1 to n5, 10 clients, 5/s for 60 s, no latency, faults kill every 10 s\n", 96), 0);
   assert_has(&out, "text of seed 42\nreal time    0.");
   assert_ends(&out, "\nVALID\n");
   assert_int_equal(campaign(&(struct fake){.invalid_from = 42, .invalid_to = 42}, (struct lab_campaign){.first = 42, .last = 42}, &out), 1);
