@@ -40,6 +40,9 @@
 #define NODE_RPC_TIMEOUT_MAX_NS (UINT64_C(1000000000) * NODE_S_NS) /* maximum timeout of an RPC; longer ones are reduced to it */
 #define NODE_STOP_TIMEOUT_NS    NODE_S_NS                          /* time for running tasks when the node stops */
 
+/* marker_idle_ns of a cluster member. Without the marker, later damage to the last flush would look like a torn write. */
+#define NODE_MARKER_IDLE_NS (5 * NODE_MS_NS)
+
 /* An entry of a Raft group to skip, because no member can apply it. */
 struct node_skip {
   struct slice group;
@@ -57,10 +60,9 @@ struct node_config {
   uint64_t hold_ns;       /* maximum time that originated lines are held after init; 0 = not at all. Default 1 s. */
 
   /* Raft */
-  bool batches_input;   /* process all lines of one turn of the event loop together, at the next node_wake: for an environment that receives
-                           many per turn, and calls node_wake before it waits */
-  size_t segment_bytes; /* of the durable log. 0 = 64 MiB */
-  size_t block_bytes;   /* block size of the log: the unit that the disk writes completely or not at all. 0 = 4 KiB */
+  bool batches_input;             /* has no effect */
+  size_t segment_bytes;           /* of the durable log. 0 = 64 MiB */
+  size_t block_bytes;             /* block size of the log: the unit that the disk writes completely or not at all. 0 = 4 KiB */
   uint64_t marker_idle_ns;        /* idle time after which the log confirms its last flush (wal_append_marker). 0 = never */
   const struct node_skips *skips; /* entries to skip (`serve --skip`): equal on all members, at each start, until no log has them. NULL =
                                      not supported. Borrowed. */

@@ -400,9 +400,6 @@ static void carry_out(struct node_group *g, const struct raft_status *before, co
   if (observer != NULL) {
     observer->stepped(observer->self, buf_slice(&g->name), gs->self, before, event, update);
   }
-  if (!gs->node->config.batches_input) {
-    storage_pump(gs);
-  }
   group_send(g, update->messages, update->message_count);
   g->phase = PHASE_SENT;
   if (update->chunk.present) {
@@ -460,11 +457,9 @@ static bool step_persisted(struct node_group *g)
   return group_step(g, &(struct raft_event){.type = RAFT_EVENT_PERSISTED, .sequence = durable}, NULL) == 0;
 }
 
+/* Reports durable appends to the core, starts the next flush, and applies committed entries until none is left or the time is used up. */
 static void settle(struct node_group *g)
 {
-  if (g->raft == NULL) {
-    return;
-  }
   bool again = true;
   while (again && !g->groups->stopped) {
     while (step_persisted(g) || snapshot_settle(g)) {
@@ -476,15 +471,6 @@ static void settle(struct node_group *g)
     if (left) {
       group_schedule(g);
     }
-  }
-}
-
-void group_advance(struct node_group *g)
-{
-  if (g->groups->node->config.batches_input) {
-    group_schedule(g);
-  } else {
-    settle(g);
   }
 }
 
@@ -540,13 +526,6 @@ static void finish(struct groups *gs)
   }
   if (gs->finished_count > 0) {
     ask_turn(gs);
-  }
-}
-
-void groups_finish(struct groups *gs)
-{
-  if (!gs->node->config.batches_input) {
-    finish(gs);
   }
 }
 

@@ -329,15 +329,10 @@ struct group_payload {
  * stops. Sets event->now_ns. */
 int group_step(struct node_group *g, struct raft_event *event, const struct group_payload *payload);
 
-/* Called after an event from outside: reports durable appends to the core and applies committed entries until none is left or the time
- * is used up. With config.batches_input, the group's next turn does this. */
-void group_advance(struct node_group *g);
-
-/* Called at the end of such an event: reports completed operations and sets the next wake-up. With config.batches_input, the next turn
- * does this. */
-void groups_finish(struct groups *gs);
 bool groups_receive(struct node *n, struct slice line, const struct endpoint *from, const struct node_message *message);
 
+/* Requests a turn, at the next node_wake. Only a turn flushes appends, applies and answers: all messages that arrive together share one
+ * flush. */
 void group_schedule(struct node_group *g);
 struct node_group *groups_find(const struct groups *gs, struct slice name);
 bool group_is_member(const struct node_group *g);

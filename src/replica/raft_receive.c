@@ -299,7 +299,7 @@ static const char *receive_core(struct groups *gs, uint64_t from, const struct n
       .chunk = message->type == RAFT_INSTALL_SNAPSHOT ? buf_slice(&gs->in.bytes) : slice_of("", 0),
   };
   group_step(g, &(struct raft_event){.type = RAFT_EVENT_RECEIVE, .message = message}, &payload);
-  group_advance(g);
+  group_schedule(g);
   return NULL;
 }
 
@@ -330,7 +330,7 @@ static const char *receive_own(struct groups *gs, uint64_t from, const struct no
   } else if (slice_equal(m->type, SLICE("raft_done"))) {
     wrong = on_done(g, &f);
   }
-  group_advance(g);
+  group_schedule(g);
   return wrong;
 }
 
@@ -354,6 +354,5 @@ bool groups_receive(struct node *n, struct slice line, const struct endpoint *fr
   if (wrong != NULL) {
     receive_skip(n, line, (size_t)(m->body.ptr - line.ptr), wrong);
   }
-  groups_finish(gs);
   return true;
 }

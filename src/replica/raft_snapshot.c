@@ -223,9 +223,8 @@ static void on_child_done(void *arg, int error, struct buf *data)
     }
   }
   for (size_t i = 0; i < gs->count; i++) {
-    group_advance(gs->list[i]); /* other groups may be waiting to take theirs */
+    group_schedule(gs->list[i]); /* other groups may be waiting to take theirs */
   }
-  groups_finish(gs);
   node_stop_if_idle(gs->node);
 }
 

@@ -502,13 +502,9 @@ static void on_done(void *arg, int error)
     return;
   }
   consider_marker(gs);
-  if (!n->config.batches_input) {
-    storage_pump(gs);
-  }
   consider_capacity(gs);
   for (size_t i = 0; i < gs->count; i++) {
-    group_advance(gs->list[i]);
+    group_schedule(gs->list[i]);
   }
-  groups_finish(gs);
   node_stop_if_idle(n);
 }

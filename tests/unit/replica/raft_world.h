@@ -33,8 +33,8 @@ struct outcome {
 };
 
 enum act_kind {
-  ACT_WRITE,
   ACT_SEND,
+  ACT_WRITE,
   ACT_APPLY,
   ACT_ANSWER
 };
@@ -612,7 +612,6 @@ static inline void start_member(struct world *w, unsigned index)
   struct node_config config = node_config_default();
   config.hold_ns = 0;
   config.segment_bytes = WORLD_SEGMENT_BYTES;
-  config.batches_input = index % 2 == 1 && !w->watch_order;
   config.observer = w->unwatched ? NULL : &w->hooks;
   config.skips = w->skips;
   m->node = node_new(&config, &env, &behavior);
