@@ -83,10 +83,12 @@ struct field {
 };
 
 #define FIELD(text, kind_, member, what)                                                                                                   \
-  {                                                                                                                                        \
-    .lead = {",\"" text "\":", sizeof(text) + 3}, .name = {text, sizeof(text) - 1}, .kind = (kind_),                                       \
-    .offset = offsetof(struct raft_message, member), .missing = text " is missing", .wrong = text " is not " what                          \
-  }
+  {.lead = {",\"" text "\":", sizeof(text) + 3},                                                                                           \
+   .name = {text, sizeof(text) - 1},                                                                                                       \
+   .kind = (kind_),                                                                                                                        \
+   .offset = offsetof(struct raft_message, member),                                                                                        \
+   .missing = text " is missing",                                                                                                          \
+   .wrong = text " is not " what}
 #define NUMBER_FIELD(text, member) FIELD(text, NUMBER, member, "an integer")
 #define FLAG_FIELD(text, member)   FIELD(text, FLAG, member, "true or false")
 

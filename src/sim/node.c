@@ -9,9 +9,13 @@
 #include "base/assert.h"
 #include "base/memory.h"
 #include "sim/internal.h"
+#include "sim/random.h"
 
-#define CAUSE_WAKE   UINT64_C(0x77616b65)
-#define WAKE_COST_NS (100 * SIM_US) /* minimal time between two wake-ups: without it, a loop of sleep(0) would stop virtual time */
+#define CAUSE_WAKE    UINT64_C(0x77616b65)
+#define CAUSE_CLOCK   UINT64_C(0x636c6f636b)
+#define UPTIME_MIN_NS (60 * SIM_S)      /* a real monotonic clock shows the uptime of its machine */
+#define UPTIME_MAX_NS (1000000 * SIM_S) /* a Lua float of seconds still resolves nanoseconds */
+#define WAKE_COST_NS  (100 * SIM_US)    /* minimal time between two wake-ups: without it, a loop of sleep(0) would stop virtual time */
 
 /* A line that arrived while the node was paused. */
 struct held_line {
@@ -86,6 +90,16 @@ static uint64_t world_time(const struct sim_node *sn, uint64_t local_ns)
 int64_t sim_node_wall_ns(const struct sim_node *sn)
 {
   return SIM_EPOCH_S * (int64_t)SIM_S + (int64_t)local_now(sn) + sn->wall_offset_ns;
+}
+
+/* Gives the monotonic clock a new zero, as a start on another or a rebooted machine does. The wall clock goes on. */
+static void draw_clock(struct sim_node *sn)
+{
+  uint64_t uptime_ns =
+      random_between(sim_random_of(sn->sim, CAUSE_CLOCK, sn->endpoint.index, sn->incarnation), UPTIME_MIN_NS, UPTIME_MAX_NS);
+  sn->wall_offset_ns += (int64_t)local_now(sn) - (int64_t)uptime_ns;
+  sn->local_base_ns = uptime_ns;
+  sn->world_base_ns = sn->sim->now_ns;
 }
 
 static void tell(struct sim_node *sn, const char *what)
@@ -302,6 +316,7 @@ void sim_node_start(struct sim_node *sn)
     return;
   }
   sn->incarnation++;
+  draw_clock(sn);
   sn->broken = false;
   sn->disk_failures = sim_disk_failures(sn->disk);
   sn->complained = false;

@@ -27,7 +27,7 @@ struct sim_factory {
 struct sim_node *sim_node_new(struct sim *sim, unsigned index, const char *name, const struct sim_factory *factory);
 void sim_node_free(struct sim_node *sn);
 
-/* Starts a dead node. It then waits for its init message. */
+/* Starts a dead node, with a new zero for its monotonic clock. It then waits for its init message. */
 void sim_node_start(struct sim_node *sn);
 
 /* Kills a living node. Data on its disk that was not durable is lost. Does nothing if it is dead. */

@@ -216,6 +216,27 @@ TEST(test_pause_keeps_messages_and_timers)
   close_place(&p);
 }
 
+TEST(test_each_life_has_its_own_clock)
+{
+  struct place p;
+  open_place(&p);
+  unsigned went_back = 0;
+  uint64_t before = 0;
+  for (int life = 0; life < 20; life++) {
+    begin(&p);
+    uint64_t now = node_now(p.node);
+    assert_true(now > before + SIM_S || now + SIM_S < before);
+    went_back += now < before;
+    run_ms(&p, 7);
+    before = node_now(p.node);
+    assert_int_equal(before - now, 7 * SIM_MS);
+    assert_int_equal(sim_node_wall_ns(p.sn), SIM_EPOCH_S * (int64_t)SIM_S + (int64_t)sim_now(p.sim));
+    sim_node_kill(p.sn);
+  }
+  assert_in_range(went_back, 1, 18);
+  close_place(&p);
+}
+
 TEST(test_drift_moves_timers)
 {
   struct place p;
