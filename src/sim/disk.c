@@ -20,6 +20,7 @@ struct sim_disk {
   struct list files; /* in the order of creation */
   struct list held;  /* completed operations that have not been reported yet */
   bool holds;
+  bool used; /* a write has been durable */
   uint64_t op_count;
   uint64_t failures;
   sim_fn reported;
@@ -144,6 +145,11 @@ static struct disk_op *complete_write(struct disk_op *op)
     return op;
   }
   file_show(f, op);
+  if (f->disk->config.writes_through) {
+    sparse_bytes_put(&f->durable, op, op->len);
+    f->disk->used |= op->error == 0;
+    return op;
+  }
   f->last_write = op->number;
   return op->len > 0 ? keep_write(f, op) : op;
 }
@@ -163,6 +169,7 @@ static void complete_sync(struct disk_op *op)
   while (!list_is_empty(&f->unsynced) && list_first(struct disk_op, &f->unsynced, link)->number <= op->covered) {
     struct disk_op *write = ops_take(&f->unsynced);
     sparse_bytes_put(&f->durable, write, op->error == 0 ? write->len : (size_t)crash_outcome_surviving(&outcome, write));
+    d->used |= op->error == 0;
     free(write);
   }
 }
@@ -185,6 +192,11 @@ static void complete(void *arg)
     break;
   case DISK_OP_SYNC:
     complete_sync(op);
+    break;
+  case DISK_OP_CHECK:
+    if (fails(d, d->faults.failure_ppm) || !file_has_durably(f, op->offset, slice_of(op->lent, op->len))) {
+      op->error = ERROR_CORRUPT;
+    }
     break;
   case DISK_OP_REMOVE:
     file_empty(f);
@@ -246,7 +258,24 @@ static void disk_write(void *self, unsigned file, uint64_t offset, struct slice 
   if (kept > 0) {
     memcpy(op->bytes, bytes.ptr, kept); /* a copy: after a crash the node's memory is gone, but the fate of the write must be decided */
   }
-  begin(d, op, file, d->config.write_min_ns, d->config.write_max_ns);
+  if (d->config.writes_through) {
+    begin(d, op, file, d->config.sync_min_ns, d->config.sync_max_ns);
+  } else {
+    begin(d, op, file, d->config.write_min_ns, d->config.write_max_ns);
+  }
+}
+
+static void disk_check(void *self, unsigned file, uint64_t offset, struct slice bytes, node_disk_fn done, void *arg)
+{
+  struct sim_disk *d = self;
+  struct disk_op *op = memory_must(malloc(sizeof *op));
+  *op = (struct disk_op){.kind = DISK_OP_CHECK, .done = done, .arg = arg, .offset = offset, .lent = bytes.ptr, .len = bytes.len};
+  begin(d, op, file, d->config.sync_min_ns, d->config.sync_max_ns);
+}
+
+static bool disk_was_used(void *self)
+{
+  return ((const struct sim_disk *)self)->used;
 }
 
 static void disk_sync(void *self, unsigned file, node_disk_fn done, void *arg)
@@ -313,6 +342,9 @@ struct node_disk sim_disk_ops(struct sim_disk *d)
       .size = disk_size,
       .read = disk_read,
       .remove = disk_remove,
+      .check = d->config.checks ? disk_check : NULL,
+      .was_used = d->config.notes_use ? disk_was_used : NULL,
+      .keeps_cache = d->config.writes_through,
   };
 }
 
@@ -352,8 +384,13 @@ void sim_disk_set_faults(struct sim_disk *d, const struct sim_disk_faults *fault
 
 void sim_disk_damage(struct sim_disk *d)
 {
+  bool loses_files = d->config.notes_use && random_below(sim_random(d->sim), 2) == 0;
   list_each (struct file, f, &d->files, link) {
-    sparse_bytes_damage(&f->durable);
+    if (loses_files) {
+      file_empty(f);
+    } else {
+      sparse_bytes_damage(&f->durable);
+    }
   }
 }
 

@@ -22,13 +22,19 @@ struct sim_disk_config {
   uint64_t capacity_bytes;   /* of all files; beyond it, operations fail with ERROR_DISK_FULL and write nothing. 0 = unlimited */
   uint32_t sync_failure_ppm; /* failure rate of syncs: ERROR_DISK_SYNC, and their data may be lost for good */
   bool keeps_cache;          /* crashes end only the process, not the machine, so all written data survives */
+
+  /* As the disk of a cluster member (host/durable_disk.h). sim_disk_ops() depends on these. */
+  bool writes_through; /* a completed write is durable, and takes as long as a sync */
+  bool checks;         /* node_disk.check is offered */
+  bool notes_use;      /* node_disk.was_used is offered */
 };
 
 #define SIM_SECTOR_BYTES 512
 
 /* Temporary faults of a disk. All zero = none. */
 struct sim_disk_faults {
-  uint32_t failure_ppm; /* of writes (a part may be written) and allocations: ERROR_IO. Of syncs: as sync_failure_ppm */
+  uint32_t failure_ppm; /* of writes (a part may be written) and allocations: ERROR_IO. Of checks: ERROR_CORRUPT. Of syncs: as
+                           sync_failure_ppm */
   unsigned slow;        /* factor for the duration of new operations; 0 or 1 = none */
   bool full;            /* files cannot grow beyond the space used when the fault begins; a smaller capacity still counts */
 };
@@ -53,7 +59,8 @@ void sim_disk_hold(struct sim_disk *d, bool held);
 void sim_disk_configure(struct sim_disk *d, const struct sim_disk_config *config);
 void sim_disk_set_faults(struct sim_disk *d, const struct sim_disk_faults *faults);
 
-/* Damages all durable data: one wrong bit in each written sector. No node may be using the disk. */
+/* Damages all durable data: one wrong bit in each written sector. A disk that notes its use may lose all files instead: only there can a
+ * node tell that from a first start. No node may be using the disk. */
 void sim_disk_damage(struct sim_disk *d);
 
 /* Calls fn(arg) after each reported completion, when the node has handled it. NULL = none. */

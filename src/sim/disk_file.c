@@ -243,6 +243,18 @@ void file_read(const struct file *f, uint64_t offset, void *to, size_t len)
   }
 }
 
+bool file_has_durably(const struct file *f, uint64_t offset, struct slice bytes)
+{
+  if (offset + bytes.len > f->durable.size) {
+    return false;
+  }
+  char *found = memory_must(malloc(bytes.len + 1));
+  read_bytes(&f->durable, offset, found, bytes.len);
+  bool equal = slice_equal(slice_of(found, bytes.len), bytes);
+  free(found);
+  return equal;
+}
+
 /* ---- crashes ---- */
 
 struct crash_outcome crash_outcome_draw(uint64_t key)

@@ -28,6 +28,7 @@ enum disk_op_kind {
   DISK_OP_ALLOCATE,
   DISK_OP_WRITE,
   DISK_OP_SYNC,
+  DISK_OP_CHECK,
   DISK_OP_REMOVE,
 };
 
@@ -88,6 +89,9 @@ void file_show(struct file *f, const struct disk_op *write);
 
 /* Gives the page cache bytes of its own, because some of its writes will never become durable. */
 void file_detach_cache(struct file *f);
+
+/* Whether the durable bytes at this offset are these. */
+bool file_has_durably(const struct file *f, uint64_t offset, struct slice bytes);
 
 /* Reads from the page cache; the range must lie within the file. */
 void file_read(const struct file *f, uint64_t offset, void *to, size_t len);

@@ -7,15 +7,18 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/error.h"
 #include "base/memory.h"
 #include "sim/internal.h"
 #include "sim/random.h"
 
-#define CAUSE_WAKE    UINT64_C(0x77616b65)
-#define CAUSE_CLOCK   UINT64_C(0x636c6f636b)
-#define UPTIME_MIN_NS (60 * SIM_S)      /* a real monotonic clock shows the uptime of its machine */
-#define UPTIME_MAX_NS (1000000 * SIM_S) /* a Lua float of seconds still resolves nanoseconds */
-#define WAKE_COST_NS  (100 * SIM_US)    /* minimal time between two wake-ups: without it, a loop of sleep(0) would stop virtual time */
+#define CAUSE_WAKE     UINT64_C(0x77616b65)
+#define CAUSE_CLOCK    UINT64_C(0x636c6f636b)
+#define CAUSE_TRAITS   UINT64_C(0x7472616974)
+#define CHILD_LOSS_PPM 125000
+#define UPTIME_MIN_NS  (60 * SIM_S)      /* a real monotonic clock shows the uptime of its machine */
+#define UPTIME_MAX_NS  (1000000 * SIM_S) /* a Lua float of seconds still resolves nanoseconds */
+#define WAKE_COST_NS   (100 * SIM_US)    /* minimal time between two wake-ups: without it, a loop of sleep(0) would stop virtual time */
 
 /* A line that arrived while the node was paused. */
 struct held_line {
@@ -26,6 +29,22 @@ struct held_line {
   char line[];
 };
 
+/* The result of work in a child process, until the node gets it. */
+struct child {
+  node_child_done_fn done; /* NULL = no child */
+  void *arg;
+  int error;
+  struct buf made;
+  struct sim_event *end; /* NULL = it has ended */
+};
+
+static const struct sim_disk_config usual_disk = {
+    .write_min_ns = 20 * SIM_US,
+    .write_max_ns = 200 * SIM_US,
+    .sync_min_ns = 100 * SIM_US,
+    .sync_max_ns = 5 * SIM_MS,
+};
+
 struct sim_node {
   struct sim *sim;
   const struct sim_factory *factory;
@@ -33,6 +52,8 @@ struct sim_node {
   struct node *node; /* NULL = dead */
   struct sim_disk *disk;
   struct node_disk disk_ops;
+  bool runs_children;
+  struct child child;
   unsigned incarnation;
   bool paused;
   unsigned pauses;
@@ -232,6 +253,50 @@ static void env_log(void *self, enum log_level level, struct slice text)
   }
 }
 
+/* ---- child processes ---- */
+
+static void report_child(struct sim_node *sn)
+{
+  struct child child = sn->child;
+  if (child.done != NULL && child.end == NULL && !sn->paused && sn->ending != sn->incarnation) {
+    sn->child = (struct child){0};
+    child.done(child.arg, child.error, &child.made);
+    buf_free(&child.made);
+    check_exited(sn);
+  }
+}
+
+static void end_child(void *arg)
+{
+  struct sim_node *sn = arg;
+  sn->child.end = NULL;
+  report_child(sn);
+}
+
+static void kill_child(struct sim_node *sn)
+{
+  if (sn->child.end != NULL) {
+    sim_cancel(sn->sim, sn->child.end);
+  }
+  buf_free(&sn->child.made);
+  sn->child = (struct child){0};
+}
+
+/* Simulated states are small, so the size is ignored. A child takes from 1 ms to 2 s: time for elections and a leader's snapshot. */
+static bool env_run_in_child(void *self, size_t about, node_child_fn make, node_child_done_fn done, void *arg)
+{
+  struct sim_node *sn = self;
+  (void)about;
+  if (sn->child.done != NULL) {
+    return false;
+  }
+  sn->child = (struct child){.done = done, .arg = arg};
+  sn->child.error = random_chance(sim_random(sn->sim), CHILD_LOSS_PPM) ? ERROR_CRASH : make(arg, &sn->child.made);
+  uint64_t takes_ns = SIM_MS << random_below(sim_random(sn->sim), 12);
+  sn->child.end = sim_post(sn->sim, sn->sim->now_ns + takes_ns, end_child, sn, NULL);
+  return true;
+}
+
 /* ---- messages ---- */
 
 static void hold(struct sim_node *sn, struct slice line)
@@ -282,12 +347,7 @@ struct sim_node *sim_node_new(struct sim *sim, unsigned index, const char *name,
   sn->local_base_ns = sim->now_ns;
   sn->wanted_ns = UINT64_MAX;
   sn->held_last = &sn->held;
-  sn->disk = sim_disk_new(sim, &(struct sim_disk_config){
-                                   .write_min_ns = 20 * SIM_US,
-                                   .write_max_ns = 200 * SIM_US,
-                                   .sync_min_ns = 100 * SIM_US,
-                                   .sync_max_ns = 5 * SIM_MS,
-                               });
+  sn->disk = sim_disk_new(sim, &usual_disk);
   sn->disk_ops = sim_disk_ops(sn->disk);
   sim_disk_on_report(sn->disk, after_disk, sn);
   sn->endpoint.down = true;
@@ -306,8 +366,28 @@ void sim_node_free(struct sim_node *sn)
     sn->factory->end(sn->factory->self, sn->endpoint.index);
   }
   drop_held(sn);
+  kill_child(sn);
   sim_disk_free(sn->disk);
   free(sn);
+}
+
+struct sim_traits sim_traits_draw(const struct sim *sim)
+{
+  uint64_t bits = sim_random_of(sim, CAUSE_TRAITS, 0, 0);
+  bits = bits >> 62 == 0 ? UINT64_MAX : bits;
+  return (struct sim_traits){.child = bits & 1, .marker = bits & 2, .writes_through = bits & 4, .checks = bits & 8, .notes_use = bits & 16};
+}
+
+void sim_node_set_traits(struct sim_node *sn, struct sim_traits traits)
+{
+  assert(sn->incarnation == 0);
+  struct sim_disk_config config = usual_disk;
+  config.writes_through = traits.writes_through;
+  config.checks = traits.checks;
+  config.notes_use = traits.notes_use;
+  sim_disk_configure(sn->disk, &config);
+  sn->disk_ops = sim_disk_ops(sn->disk);
+  sn->runs_children = traits.child;
 }
 
 void sim_node_start(struct sim_node *sn)
@@ -329,6 +409,7 @@ void sim_node_start(struct sim_node *sn)
       .send = env_send,
       .wake_at = env_wake_at,
       .log = env_log,
+      .run_in_child = sn->runs_children ? env_run_in_child : NULL,
       .disk = &sn->disk_ops,
   };
   sn->node = sn->factory->start(sn->factory->self, sn, sn->endpoint.index, sn->incarnation, &env);
@@ -354,6 +435,7 @@ void sim_node_kill(struct sim_node *sn)
   sn->factory->end(sn->factory->self, sn->endpoint.index);
   sn->node = NULL;
   drop_held(sn);
+  kill_child(sn);
   sim_disk_crash(sn->disk);
 }
 
@@ -391,6 +473,7 @@ void sim_node_resume(struct sim_node *sn)
   if (sn->ending != sn->incarnation) {
     sim_disk_hold(sn->disk, false);
   }
+  report_child(sn);
   check_exited(sn);
   if (sn->wanted_ns != UINT64_MAX && sn->wake == NULL) {
     post_wake(sn);

@@ -27,6 +27,21 @@ struct sim_factory {
 struct sim_node *sim_node_new(struct sim *sim, unsigned index, const char *name, const struct sim_factory *factory);
 void sim_node_free(struct sim_node *sn);
 
+/* What a member of a real cluster does, and a Maelstrom node does not. A new node has none of these traits. */
+struct sim_traits {
+  bool child;          /* node_env.run_in_child, without a fork: the work is done at once, and its result comes later or is lost */
+  bool marker;         /* for the factory: node_config.marker_idle_ns */
+  bool writes_through; /* these three: sim_disk_config */
+  bool checks;
+  bool notes_use;
+};
+
+/* The traits of a run, from its seed: all in a quarter of the runs, else each by a coin. */
+struct sim_traits sim_traits_draw(const struct sim *sim);
+
+/* Call it before the first start. */
+void sim_node_set_traits(struct sim_node *sn, struct sim_traits traits);
+
 /* Starts a dead node, with a new zero for its monotonic clock. It then waits for its init message. */
 void sim_node_start(struct sim_node *sn);
 

@@ -93,6 +93,7 @@ static struct node *start(void *self, struct sim_node *sn, unsigned index, unsig
   node_config.late_reply_ns = c->late_reply_ns;
   node_config.segment_bytes = SEGMENT_BYTES;
   node_config.block_bytes = SIM_SECTOR_BYTES;
+  node_config.marker_idle_ns = sim_traits_draw(all->sim).marker ? NODE_MARKER_IDLE_NS : 0;
   node_config.observer = safety_monitor_hooks(all->monitor);
   struct node_behavior behavior = script_behavior(m->script);
   m->node = node_new(&node_config, env, &behavior);
@@ -140,6 +141,7 @@ struct lua_nodes *lua_nodes_new(struct sim *sim, const struct lab_config *config
     char name[16];
     snprintf(name, sizeof name, "n%u", config->first_name + i);
     m->nodes[i] = sim_node_new(sim, i, name, &m->factory);
+    sim_node_set_traits(m->nodes[i], sim_traits_draw(sim));
     m->list[i].sim_node = m->nodes[i];
     safety_monitor_name(monitor, i, name);
   }

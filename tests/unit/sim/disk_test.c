@@ -296,6 +296,54 @@ TEST(damage_is_in_every_sector_that_was_written)
   close_world(&w);
 }
 
+static void keep_error(void *arg, int error)
+{
+  *(int *)arg = error;
+}
+
+static int check_write(struct world *w, const struct record *write)
+{
+  int error = 1;
+  w->ops.check(w->ops.self, write->file, write->offset, slice_of(write->bytes, write->len), keep_error, &error);
+  run_for(w, SIM_S);
+  return error;
+}
+
+TEST(a_check_reads_the_device_and_not_the_cache)
+{
+  struct world w;
+  open_world(&w, 1, &(struct sim_disk_config){.checks = true});
+  const struct record *write = write_bytes(&w, 1, 100, 700);
+  assert_int_equal(check_write(&w, write), ERROR_CORRUPT);
+  sync_file(&w, 1);
+  assert_int_equal(check_write(&w, write), 0);
+  sim_disk_set_faults(w.disk, &(struct sim_disk_faults){.failure_ppm = 1000000});
+  assert_int_equal(check_write(&w, write), ERROR_CORRUPT);
+  sim_disk_set_faults(w.disk, &(struct sim_disk_faults){0});
+  sim_disk_damage(w.disk);
+  assert_int_equal(check_write(&w, write), ERROR_CORRUPT);
+  close_world(&w);
+}
+
+TEST(the_disk_of_a_member_writes_through_and_remembers_its_use)
+{
+  unsigned emptied = 0;
+  for (uint64_t seed = 0; seed < 20; seed++) {
+    struct world w;
+    open_world(&w, seed, &(struct sim_disk_config){.writes_through = true, .checks = true, .notes_use = true});
+    const struct record *write = write_bytes(&w, 1, 0, 700);
+    assert_false(w.ops.was_used(w.ops.self));
+    run_for(&w, SIM_S);
+    sim_disk_crash(w.disk);
+    assert_int_equal(check_write(&w, write), 0);
+    sim_disk_damage(w.disk);
+    emptied += w.ops.next(w.ops.self, 0) == 0;
+    assert_true(w.ops.was_used(w.ops.self));
+    close_world(&w);
+  }
+  assert_in_range(emptied, 1, 19);
+}
+
 TEST(a_crash_leaves_what_fates_of_unsynced_writes_explain)
 {
   for (uint64_t seed = 0; seed < SEEDS; seed++) {

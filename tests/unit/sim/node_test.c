@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/error.h"
 #include "test.h"
 
 struct place {
@@ -309,6 +310,75 @@ TEST(test_a_node_that_stops_itself_has_exited)
   run_ms(&p, 2000);
   assert_true(sim_node_exited(p.sn));
   assert_false(sim_node_alive(p.sn));
+  close_place(&p);
+}
+
+/* ---- traits ---- */
+
+TEST(test_every_combination_of_traits_is_drawn)
+{
+  uint32_t seen = 0;
+  for (uint64_t seed = 0; seed < 500; seed++) {
+    struct sim *sim = sim_new(&(struct sim_config){.seed = seed, .nodes = 1});
+    struct sim_traits t = sim_traits_draw(sim);
+    seen |= 1u << (t.child + 2 * t.marker + 4 * t.writes_through + 8 * t.checks + 16 * t.notes_use);
+    sim_free(sim);
+  }
+  assert_int_equal(seen, UINT32_MAX);
+}
+
+struct work {
+  char state;
+  unsigned delivered;
+  unsigned lost;
+};
+
+static int encode_state(void *arg, struct buf *out)
+{
+  buf_append_char(out, ((struct work *)arg)->state);
+  return 0;
+}
+
+static void on_encoded(void *arg, int error, struct buf *made)
+{
+  struct work *w = arg;
+  w->lost += error == ERROR_CRASH;
+  w->delivered += error == 0 && slice_equal(buf_slice(made), SLICE("a"));
+}
+
+static bool start_child(struct place *p, struct work *w)
+{
+  w->state = 'a';
+  bool started = p->env.run_in_child(p->env.self, 1, encode_state, on_encoded, w);
+  w->state = 'b';
+  return started;
+}
+
+TEST(test_a_child_works_at_once_and_reports_later_or_is_lost)
+{
+  struct place p;
+  struct work w = {0};
+  open_place(&p);
+  sim_node_set_traits(p.sn, (struct sim_traits){.child = true});
+  begin(&p);
+  for (unsigned i = 0; i < 100; i++) {
+    assert_true(start_child(&p, &w));
+    assert_false(start_child(&p, &w)); /* one at a time */
+    assert_int_equal(w.delivered + w.lost, i);
+    run_ms(&p, 3000);
+  }
+  assert_in_range(w.lost, 1, 30);
+  start_child(&p, &w);
+  sim_node_pause(p.sn);
+  run_ms(&p, 3000);
+  assert_int_equal(w.delivered + w.lost, 100);
+  sim_node_resume(p.sn);
+  assert_int_equal(w.delivered + w.lost, 101);
+  start_child(&p, &w);
+  sim_node_kill(p.sn);
+  begin(&p);
+  run_ms(&p, 3000);
+  assert_int_equal(w.delivered + w.lost, 101);
   close_place(&p);
 }
 
