@@ -170,6 +170,11 @@ bool host_caught_up(struct host *h)
   return true;
 }
 
+void host_resumed(struct host *h, size_t waiting_bytes)
+{
+  node_resumed(h->node, h->turn_ns, waiting_bytes);
+}
+
 static void run_due(struct host *h)
 {
   h->wake_ms = NEVER;

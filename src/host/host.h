@@ -14,7 +14,8 @@
  * the script blocks the loop (host/stuck.h). If the reader is gone (EPIPE), the node is stopped in order and its output discarded.
  *
  * After SIGCONT, lines that were waiting count as having arrived when the loop last waited, so that replies are dropped which would be too
- * late for their clients. They are handled before the timers that expired meanwhile. */
+ * late for their clients. They are handled before the timers that expired meanwhile. For lines that did not fit into the pipe, see
+ * node/backlog.c. */
 #ifndef VORTEX_HOST_HOST_H
 #define VORTEX_HOST_HOST_H
 

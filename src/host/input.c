@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,10 +47,11 @@ static void hand_out(struct input *in)
 
 static void read_chunk(struct input *in)
 {
+  uint64_t now = uv_hrtime(); /* before the read: SIGSTOP takes effect when a system call returns */
   char *at = lines_space(&in->lines, HOST_READ_BYTES);
   ssize_t n = in->kind == INPUT_SOCKET ? recv(in->fd, at, HOST_READ_BYTES, MSG_DONTWAIT) : read(in->fd, at, HOST_READ_BYTES);
   if (n > 0) {
-    in->arrival_ns = in->backdated_bytes > 0 ? in->backdated_ns : uv_hrtime();
+    in->arrival_ns = in->backdated_bytes > 0 ? in->backdated_ns : now;
     in->backdated_bytes -= in->backdated_bytes < (size_t)n ? in->backdated_bytes : (size_t)n;
     lines_added(&in->lines, (size_t)n);
   } else if (n == 0) {
@@ -189,6 +191,12 @@ void input_stop(struct input *in)
     uv_poll_stop(&in->poll);
   }
   in->started = false;
+}
+
+size_t input_waiting_bytes(const struct input *in)
+{
+  int bytes = 0;
+  return in->kind != INPUT_PLAIN && ioctl(in->fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
 }
 
 void input_drain_backdated(struct input *in, uint64_t arrival_ns)

@@ -65,6 +65,9 @@ void input_resume(struct input *in);
 /* Stops reading for good. Cannot fail. */
 void input_stop(struct input *in);
 
+/* Unread bytes in the pipe or socket; 0 for a file. */
+size_t input_waiting_bytes(const struct input *in);
+
 /* For a process that was stopped and continues: reads until a read would block, and delivers the lines with the arrival time `arrival_ns`.
  * If the sink pauses the input, the rest keeps that time. Must not be called by the sink. */
 void input_drain_backdated(struct input *in, uint64_t arrival_ns);

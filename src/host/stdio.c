@@ -65,6 +65,7 @@ static void transport_start(void *self)
 static void transport_after_sigcont(void *self, uint64_t arrival_ns)
 {
   struct stdio *s = self;
+  host_resumed(s->host, input_waiting_bytes(&s->input));
   input_drain_backdated(&s->input, arrival_ns);
 }
 

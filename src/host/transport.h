@@ -58,6 +58,9 @@ void host_receive_too_long(struct host *h, struct slice head);
 /* The same for a line that has been scanned; its arrival time is now. */
 void host_receive_scanned(struct host *h, struct slice line, const struct json_envelope *e);
 
+/* node_resumed(), for after_sigcont. */
+void host_resumed(struct host *h, size_t waiting_bytes);
+
 uint64_t host_random(struct host *h);
 
 /* Call it before other work: after SIGCONT, it delivers the waiting lines first. Returns whether it has done so. */

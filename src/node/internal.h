@@ -3,6 +3,7 @@
  *   node.c      creation, stop, identity
  *   receive.c   incoming lines: validation, dispatch, replies, init, forwarded requests
  *   send.c      outgoing lines: writing, holding after init, answers, forwarding
+ *   backlog.c   the age of input after a pause
  *   op.c        pending operations: RPCs, timers, those of Raft groups
  *   endpoint.c  known members, services and clients
  *   replica.h   interface to the Raft groups */
@@ -58,6 +59,15 @@ struct deferred_request {
   char line[]; /* followed by a newline */
 };
 
+/* Input that has piled up behind the pipe during a pause. */
+struct backlog {
+  uint64_t delay_ns; /* lines may have been sent this much earlier than they arrive; 0 = no backlog */
+  uint64_t stopped_ns;
+  uint64_t resumed_ns;
+  uint64_t line_ns; /* time of the last line */
+  uint64_t probes;  /* number of the last probe */
+};
+
 struct groups;
 
 struct node {
@@ -109,6 +119,7 @@ struct node {
   struct buf init_token;              /* token of the id of init's envelope, for the disk */
 
   /* reading */
+  struct backlog backlog;
   struct buf scratch;      /* of json_envelope_scan */
   struct buf names;        /* unescaped names of init and of forwarded requests */
   uint64_t warn_window_ns; /* start of the current second of warnings */
@@ -142,6 +153,10 @@ void receive_refuse(struct node *n, const struct node_message *message, int erro
 void receive_init(struct node *n, const struct json_envelope *e, uint64_t arrival_ns);
 
 void receive_skip(struct node *n, struct slice line, size_t offset, const char *reason);
+
+/* backlog.c */
+uint64_t backlog_arrival(struct node *n, uint64_t arrival_ns);             /* corrects the time of a line */
+bool backlog_receive_probe(struct node *n, const struct json_envelope *e); /* false: another message from this node to itself */
 
 /* node.c */
 void node_stop_if_idle(struct node *n); /* called at the end of each call from the environment */

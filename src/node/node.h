@@ -106,6 +106,10 @@ void node_receive_scanned(struct node *n, struct slice line, const struct json_e
 /* A line was longer than the limit and was not kept. `head` is its beginning, for the log. */
 void node_receive_too_long(struct node *n, struct slice head);
 
+/* The process has stood still since `stopped_ns`, and `waiting_bytes` are in its input. Call it before these are passed on. If more may
+ * wait at the writer, the node sends itself a probe, and lines count as delayed by the pause until that returns. */
+void node_resumed(struct node *n, uint64_t stopped_ns, size_t waiting_bytes);
+
 /* Time has passed: runs what is due and asks the world for the next wake-up. */
 void node_wake(struct node *n);
 

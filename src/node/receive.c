@@ -412,8 +412,11 @@ static void receive_message(struct node *n, struct slice line, const struct json
   if (n->holding) {
     send_release(n, from->kind == ENDPOINT_CLIENT ? NULL : from);
   }
+  if (from == n->self && backlog_receive_probe(n, e)) {
+    return;
+  }
   struct node_message message;
-  init_message(e, arrival_ns, &message);
+  init_message(e, n->backlog.delay_ns > 0 ? backlog_arrival(n, arrival_ns) : arrival_ns, &message);
   message.from_client = from->kind == ENDPOINT_CLIENT;
   if (e->in_reply_to.len > 0 && receive_reply(n, &message, from)) {
     return;

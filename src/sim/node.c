@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/list.h"
 #include "base/memory.h"
 #include "sim/internal.h"
 #include "sim/random.h"
@@ -16,14 +17,15 @@
 #define CAUSE_CLOCK    UINT64_C(0x636c6f636b)
 #define CAUSE_TRAITS   UINT64_C(0x7472616974)
 #define CHILD_LOSS_PPM 125000
+#define PIPE_BYTES     (64u << 10)       /* pipe(7) */
+#define REFILL_NS      SIM_MS            /* until a blocked writer has filled the pipe again */
 #define UPTIME_MIN_NS  (60 * SIM_S)      /* a real monotonic clock shows the uptime of its machine */
 #define UPTIME_MAX_NS  (1000000 * SIM_S) /* a Lua float of seconds still resolves nanoseconds */
 #define WAKE_COST_NS   (100 * SIM_US)    /* minimal time between two wake-ups: without it, a loop of sleep(0) would stop virtual time */
 
-/* A line that arrived while the node was paused. */
+/* A line that arrived while the node was paused, or behind such a line. */
 struct held_line {
-  struct held_line *next;
-  uint64_t arrival_ns; /* by the node's clock */
+  struct list link;
   uint64_t origin;
   size_t len;
   char line[];
@@ -76,8 +78,11 @@ struct sim_node {
   uint64_t wake_ns;   /* time of the posted wake-up, in world time */
   uint64_t woke_ns;   /* time of the last wake-up */
   uint64_t wanted_ns; /* wake-up requested by the node, in world time; UINT64_MAX = none */
-  struct held_line *held;
-  struct held_line **held_last;
+
+  uint64_t paused_ns; /* beginning of the last pause, in local time */
+  struct list held;
+  size_t held_bytes;
+  struct sim_event *refill; /* delivers more of the held lines; NULL = none */
 };
 
 /* ---- clocks ---- */
@@ -223,11 +228,11 @@ static void post_wake(struct sim_node *sn)
   sn->wake = sim_post_key(sn->sim, sn->wake_ns, key, wake, sn, NULL);
 }
 
-static void cancel_wake(struct sim_node *sn)
+static void cancel(struct sim_node *sn, struct sim_event **event)
 {
-  if (sn->wake != NULL) {
-    sim_cancel(sn->sim, sn->wake);
-    sn->wake = NULL;
+  if (*event != NULL) {
+    sim_cancel(sn->sim, *event);
+    *event = NULL;
   }
 }
 
@@ -238,7 +243,7 @@ static void env_wake_at(void *self, uint64_t deadline_ns)
   if (sn->wake != NULL && sn->wake_ns <= sn->wanted_ns) {
     return; /* the earlier wake-up posts this one */
   }
-  cancel_wake(sn);
+  cancel(sn, &sn->wake);
   post_wake(sn);
 }
 
@@ -275,9 +280,7 @@ static void end_child(void *arg)
 
 static void kill_child(struct sim_node *sn)
 {
-  if (sn->child.end != NULL) {
-    sim_cancel(sn->sim, sn->child.end);
-  }
+  cancel(sn, &sn->child.end);
   buf_free(&sn->child.made);
   sn->child = (struct child){0};
 }
@@ -302,19 +305,17 @@ static bool env_run_in_child(void *self, size_t about, node_child_fn make, node_
 static void hold(struct sim_node *sn, struct slice line)
 {
   struct held_line *h = memory_must(malloc(sizeof *h + line.len + 1));
-  h->next = NULL;
-  h->arrival_ns = local_now(sn);
   h->origin = sim_origin(sn->sim);
   h->len = line.len;
   memcpy(h->line, line.ptr, line.len + 1);
-  *sn->held_last = h;
-  sn->held_last = &h->next;
+  list_add(&sn->held, &h->link);
+  sn->held_bytes += h->len + 1;
 }
 
 static void receive(void *self, struct slice line, const struct json_envelope *e)
 {
   struct sim_node *sn = self;
-  if (sn->paused) {
+  if (sn->paused || sn->held_bytes > 0) {
     hold(sn, line);
   } else {
     node_receive_scanned(sn->node, line, e, local_now(sn));
@@ -322,14 +323,40 @@ static void receive(void *self, struct slice line, const struct json_envelope *e
   }
 }
 
-static void drop_held(struct sim_node *sn)
+static void refill(void *arg);
+
+/* Delivers the held lines that begin within one pipe, and posts the delivery of the rest. */
+static void read_pipe(struct sim_node *sn, uint64_t arrival_ns)
 {
-  while (sn->held != NULL) {
-    struct held_line *h = sn->held;
-    sn->held = h->next;
+  size_t rest = sn->held_bytes > PIPE_BYTES ? sn->held_bytes - PIPE_BYTES : 0;
+  list_each (struct held_line, h, &sn->held, link) {
+    if (sn->held_bytes <= rest) {
+      break;
+    }
+    list_remove(&h->link);
+    sn->held_bytes -= h->len + 1;
+    sim_set_origin(sn->sim, h->origin);
+    node_receive(sn->node, slice_of(h->line, h->len), arrival_ns);
     free(h);
   }
-  sn->held_last = &sn->held;
+  sim_set_origin(sn->sim, 0);
+  sn->refill = sn->held_bytes > 0 ? sim_post(sn->sim, sn->sim->now_ns + REFILL_NS, refill, sn, NULL) : NULL;
+}
+
+static void refill(void *arg)
+{
+  read_pipe(arg, local_now(arg));
+  check_exited(arg);
+}
+
+static void drop_held(struct sim_node *sn)
+{
+  cancel(sn, &sn->refill);
+  list_each (struct held_line, h, &sn->held, link) {
+    free(h);
+  }
+  list_init(&sn->held);
+  sn->held_bytes = 0;
 }
 
 /* ---- life ---- */
@@ -346,7 +373,7 @@ struct sim_node *sim_node_new(struct sim *sim, unsigned index, const char *name,
   sn->world_base_ns = sim->now_ns;
   sn->local_base_ns = sim->now_ns;
   sn->wanted_ns = UINT64_MAX;
-  sn->held_last = &sn->held;
+  list_init(&sn->held);
   sn->disk = sim_disk_new(sim, &usual_disk);
   sn->disk_ops = sim_disk_ops(sn->disk);
   sim_disk_on_report(sn->disk, after_disk, sn);
@@ -360,7 +387,7 @@ void sim_node_free(struct sim_node *sn)
   if (sn == NULL) {
     return;
   }
-  cancel_wake(sn);
+  cancel(sn, &sn->wake);
   sim_leave(sn->sim, &sn->endpoint);
   if (sn->node != NULL) {
     sn->factory->end(sn->factory->self, sn->endpoint.index);
@@ -415,7 +442,7 @@ void sim_node_start(struct sim_node *sn)
   sn->node = sn->factory->start(sn->factory->self, sn, sn->endpoint.index, sn->incarnation, &env);
   sn->failed = sn->node == NULL;
   if (sn->failed) {
-    cancel_wake(sn);
+    cancel(sn, &sn->wake);
     sn->wanted_ns = UINT64_MAX;
     return;
   }
@@ -428,7 +455,7 @@ void sim_node_kill(struct sim_node *sn)
     return;
   }
   tell(sn, "kill");
-  cancel_wake(sn);
+  cancel(sn, &sn->wake);
   sn->wanted_ns = UINT64_MAX;
   sn->paused = false;
   sn->endpoint.down = true;
@@ -446,9 +473,11 @@ void sim_node_pause(struct sim_node *sn)
   }
   tell(sn, "pause");
   sn->paused = true;
+  sn->paused_ns = local_now(sn);
   sn->pauses++;
+  cancel(sn, &sn->refill);
   sim_disk_hold(sn->disk, true);
-  cancel_wake(sn);
+  cancel(sn, &sn->wake);
 }
 
 void sim_node_resume(struct sim_node *sn)
@@ -458,17 +487,8 @@ void sim_node_resume(struct sim_node *sn)
   }
   tell(sn, "resume");
   sn->paused = false;
-  struct held_line *h = sn->held;
-  sn->held = NULL;
-  sn->held_last = &sn->held;
-  while (h != NULL) {
-    struct held_line *next = h->next;
-    sim_set_origin(sn->sim, h->origin);
-    node_receive(sn->node, slice_of(h->line, h->len), h->arrival_ns);
-    free(h);
-    h = next;
-  }
-  sim_set_origin(sn->sim, 0);
+  node_resumed(sn->node, sn->paused_ns, sn->held_bytes < PIPE_BYTES ? sn->held_bytes : PIPE_BYTES);
+  read_pipe(sn, sn->paused_ns);
   /* A node that is about to end gets no more results from its disk. */
   if (sn->ending != sn->incarnation) {
     sim_disk_hold(sn->disk, false);
@@ -506,7 +526,7 @@ void sim_node_set_clock(struct sim_node *sn, int64_t drift_ppm, int64_t offset_n
   /* With another drift, the requested time comes at another time in the world. An early wake-up makes the node ask again. */
   if (sn->wanted_ns != UINT64_MAX) {
     sn->wanted_ns = sn->sim->now_ns;
-    cancel_wake(sn);
+    cancel(sn, &sn->wake);
     post_wake(sn);
   }
 }

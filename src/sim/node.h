@@ -48,7 +48,8 @@ void sim_node_start(struct sim_node *sn);
 /* Kills a living node. Data on its disk that was not durable is lost. Does nothing if it is dead. */
 void sim_node_kill(struct sim_node *sn);
 
-/* Pauses a node as SIGSTOP does: messages wait, and no timer fires. Resuming delivers all of them at once, in the order of arrival. */
+/* Pauses a node as SIGSTOP does: messages wait, and no timer fires. Resuming delivers them in order, as a real node gets
+ * them: one full pipe at once, dated to the beginning of the pause, and the rest bit by bit, without a sign of their age. */
 void sim_node_pause(struct sim_node *sn);
 void sim_node_resume(struct sim_node *sn);
 

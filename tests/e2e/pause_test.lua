@@ -104,6 +104,28 @@ function TestPause.test_requests_that_waited_in_the_pipe_are_too_old()
   lu.assertTrue(#node.judge:unanswered() >= #old)
 end
 
+-- As Maelstrom does when the pipe was full: the rest of the old requests comes after the node has emptied it.
+function TestPause.test_requests_that_waited_behind_the_pipe_are_too_old()
+  local node = start "1"
+  node:call { type = "echo", echo = 1 }
+  node.process:pause()
+  for _ = 1, 16 do
+    node:request { type = "echo", echo = ("x"):rep(4096) }
+  end
+  process.let_pass(1.2)
+  node.process:resume()
+  node:call({ type = "echo", echo = "the pipe is empty" }, { src = "n2" })
+  for i = 1, 5 do
+    node:request { type = "echo", echo = i }
+  end
+  node:call({ type = "echo", echo = "the queue is empty" }, { src = "n2" })
+  lu.assertEquals(#node.inbox, 1)
+  node:send("n1", node:expect(maelstrom.to("n1", "vortex.probe")).body)
+  lu.assertEquals(node:call({ type = "echo", echo = "fresh" }).echo, "fresh")
+  node:finish()
+  lu.assertEquals(#node.judge:unanswered(), 21)
+end
+
 function TestPause.test_a_short_pause_costs_nothing()
   local node = start "2"
   node:call { type = "echo", echo = 1 }

@@ -19,6 +19,8 @@ struct place {
   unsigned starts;
   unsigned ends;
   bool refuses;
+  unsigned fresh; /* messages that the node would still answer */
+  unsigned old;
   uint64_t timer_s; /* > 0: each message starts a timer of so many seconds */
   struct buf text;  /* what happened, "ms:what " each */
 };
@@ -40,6 +42,9 @@ static void on_message(void *self, const struct node_message *m)
   char what[64];
   snprintf(what, sizeof what, "%.*s", (int)m->type.len, m->type.ptr);
   note(p, what);
+  bool old = node_now(p->node) - m->arrival_ns > node_config_default().late_reply_ns;
+  p->old += old;
+  p->fresh += !old;
   if (p->timer_s > 0) {
     node_timer(p->node, p->timer_s * SIM_S, NULL);
   }
@@ -214,6 +219,74 @@ TEST(test_pause_keeps_messages_and_timers)
   begin(&p);
   run_ms(&p, 5000);
   expect(&p, "");
+  close_place(&p);
+}
+
+/* Pauses the node for six seconds, in which four pipes of messages arrive. */
+static void pile_up(struct place *p)
+{
+  sim_node_pause(p->sn);
+  for (int i = 0; i < 4096; i++) {
+    say(p, "\"type\":\"a line of 64 bytes..\"");
+  }
+  run_ms(p, 6000);
+  sim_node_resume(p->sn);
+}
+
+TEST(test_lines_behind_a_full_pipe_come_later_and_count_as_old)
+{
+  struct place p;
+  open_place(&p);
+  begin(&p);
+  pile_up(&p);
+  assert_int_equal(p.old, 1024);
+  run_ms(&p, 10);
+  assert_int_equal(p.old, 4096);
+  assert_int_equal(p.fresh, 0); /* the probe is not for the service */
+  say(&p, "\"type\":\"fresh\"");
+  run_ms(&p, 1);
+  assert_int_equal(p.fresh, 1);
+  close_place(&p);
+}
+
+TEST(test_a_pause_during_a_backlog_keeps_its_age)
+{
+  struct place p;
+  open_place(&p);
+  begin(&p);
+  pile_up(&p);
+  sim_node_pause(p.sn);
+  run_ms(&p, 1000);
+  sim_node_resume(p.sn);
+  run_ms(&p, 1);
+  pile_up(&p); /* behind two probes that say nothing about these lines */
+  run_ms(&p, 20);
+  assert_int_equal(p.old, 2 * 4096);
+  pile_up(&p);
+  sim_node_kill(p.sn);
+  run_ms(&p, 20);
+  assert_int_equal(p.old, 2 * 4096 + 1024);
+  close_place(&p);
+}
+
+TEST(test_silence_or_time_ends_a_backlog_without_the_probe)
+{
+  struct place p;
+  open_place(&p);
+  begin(&p);
+  sim_net_lose(p.sim, 0, 1000000);
+  pile_up(&p);
+  run_ms(&p, 600);
+  say(&p, "\"type\":\"after silence\"");
+  run_ms(&p, 1);
+  assert_int_equal(p.fresh, 1);
+  pile_up(&p);
+  for (unsigned ms = 0; ms < 5400; ms += 400) {
+    assert_int_equal(p.fresh, 1);
+    say(&p, "\"type\":\"steady\"");
+    run_ms(&p, 400);
+  }
+  assert_int_equal(p.fresh, 2);
   close_place(&p);
 }
 
