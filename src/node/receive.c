@@ -2,6 +2,7 @@
  * answered. */
 #include <stdlib.h>
 
+#include "base/encoding.h"
 #include "base/memory.h"
 #include "node/internal.h"
 #include "json/iter.h"
@@ -469,7 +470,11 @@ void node_receive(struct node *n, struct slice line, uint64_t arrival_ns)
     line.len--;
   }
   n->stats.received++;
-  if (line.len > n->config.line_max_bytes) {
+  /* Any line may have a byte-order mark, since files are concatenated. */
+  bool plain = line.len < 2 || (line.ptr[0] == '{' && line.ptr[1] != '\0');
+  if (!plain && encoding_detect(&line) != ENCODING_UTF8) {
+    receive_skip(n, line, 0, "expected UTF-8, found UTF-16");
+  } else if (line.len > n->config.line_max_bytes) {
     n->stats.received--;
     node_receive_too_long(n, slice_of(line.ptr, 60));
   } else if (line.len > 0) {

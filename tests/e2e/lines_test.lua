@@ -39,6 +39,25 @@ function TestChunks.test_byte_by_byte()
   node:finish()
 end
 
+function TestChunks.test_a_byte_order_mark_means_nothing()
+  local node = start()
+  send_echo(node, function(line)
+    node.process:write("\u{FEFF}\r\n\u{FEFF}" .. line .. "\r\n")
+  end)
+  node:finish()
+  lu.assertNotStrContains(node.process.stderr_text, "skipped")
+end
+
+function TestChunks.test_utf_16_is_named()
+  for _, form in ipairs { { "\xff\xfe", "%0\0" }, { "\xfe\xff", "\0%0" }, { "", "%0\0" }, { "", "\0%0" } } do
+    local node = start()
+    node.process:write(form[1] .. (echo_line(1, 1) .. "\r\n"):gsub(".", form[2]))
+    node.process:expect_stderr "skipped line 2"
+    node:finish()
+    lu.assertStrContains(node.process.stderr_text, "skipped line 2: expected UTF-8, found UTF-16")
+  end
+end
+
 function TestChunks.test_many_lines_and_a_half_in_one_write()
   local node = start()
   local ids, text = {}, {}
@@ -128,7 +147,7 @@ local BAD = {
   ["a comment"] = envelope(GOOD_BODY) .. " // hello",
   ["single quotes"] = "{'src':'c1','dest':'n1','body':{'type':'echo','msg_id':77}}",
   ["a bare key"] = '{src:"c1","dest":"n1","body":' .. GOOD_BODY .. "}",
-  ["a byte order mark"] = "\xef\xbb\xbf" .. envelope(GOOD_BODY),
+  ["a cut byte order mark"] = "\xef\xbb" .. envelope(GOOD_BODY),
   ["invalid UTF-8"] = envelope '{"type":"echo","echo":"\xff\xfe","msg_id":77}',
   ["overlong UTF-8"] = envelope '{"type":"echo","echo":"\xc0\xaf","msg_id":77}',
   ["a surrogate in UTF-8"] = envelope '{"type":"echo","echo":"\xed\xa0\x80","msg_id":77}',
