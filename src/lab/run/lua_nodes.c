@@ -15,6 +15,7 @@
 #define CAUSE_HASH_SEED UINT64_C(0x68617368)
 
 struct lua_node {
+  struct lua_nodes *all;
   struct sim_node *sim_node;
   struct arena *arena; /* NULL = not running */
   struct script *script;
@@ -29,6 +30,8 @@ struct lua_nodes {
   struct safety_monitor *monitor;
   struct assertions *assertions;
   struct sim_factory factory;
+  lua_nodes_mistake_fn on_mistake;
+  void *on_mistake_arg;
   struct buf load_error;
   unsigned count;
   struct lua_node *list;
@@ -48,6 +51,12 @@ static void drop(struct lua_node *m)
 static void trim(void *arena)
 {
   arena_trim(arena);
+}
+
+static void report_mistake(void *arg, const struct script_mistake *mistake)
+{
+  const struct lua_node *m = arg;
+  m->all->on_mistake(m->all->on_mistake_arg, sim_node_index(m->sim_node), mistake);
 }
 
 /* Arguments of open_state. */
@@ -84,6 +93,8 @@ static struct node *start(void *self, struct sim_node *sn, unsigned index, unsig
       .cache = all->cache,
       .no_environment = true,
       .turn_instructions = c->exact ? LAB_TURN_INSTRUCTIONS : 0,
+      .mistake = all->on_mistake != NULL ? report_mistake : NULL,
+      .mistake_arg = m,
       .open = open_state,
       .open_arg = &(struct opening){all->assertions, sn},
   });
@@ -142,6 +153,7 @@ struct lua_nodes *lua_nodes_new(struct sim *sim, const struct lab_config *config
     snprintf(name, sizeof name, "n%u", config->first_name + i);
     m->nodes[i] = sim_node_new(sim, i, name, &m->factory);
     sim_node_set_traits(m->nodes[i], sim_traits_draw(sim));
+    m->list[i].all = m;
     m->list[i].sim_node = m->nodes[i];
     safety_monitor_name(monitor, i, name);
   }
@@ -178,4 +190,15 @@ bool lua_nodes_ran_away(const struct lua_nodes *m, unsigned index)
 {
   const struct lua_node *member = &m->list[index];
   return member->ran_away || (member->script != NULL && script_ran_away(member->script));
+}
+
+const struct script *lua_nodes_script(const struct lua_nodes *m, unsigned index)
+{
+  return m->list[index].script;
+}
+
+void lua_nodes_on_mistake(struct lua_nodes *m, lua_nodes_mistake_fn fn, void *arg)
+{
+  m->on_mistake = fn;
+  m->on_mistake_arg = arg;
 }

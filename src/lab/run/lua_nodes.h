@@ -26,4 +26,11 @@ struct slice lua_nodes_load_error(const struct lua_nodes *m);
 /* Whether the script of this node exceeded LAB_TURN_INSTRUCTIONS in one turn, in any of its starts. Needs config.exact. */
 bool lua_nodes_ran_away(const struct lua_nodes *m, unsigned index);
 
+/* The script of a node; NULL = it is not running. */
+const struct script *lua_nodes_script(const struct lua_nodes *m, unsigned index);
+
+/* Reports script_config.mistake of all nodes that start afterwards. */
+typedef void (*lua_nodes_mistake_fn)(void *arg, unsigned node, const struct script_mistake *mistake);
+void lua_nodes_on_mistake(struct lua_nodes *m, lua_nodes_mistake_fn fn, void *arg);
+
 #endif
