@@ -17,7 +17,7 @@
 #include <sys/prctl.h>
 #endif
 
-#define WALL_LIMIT_NS   (120 * SIM_S)
+#define CPU_LIMIT_NS    (120 * SIM_S)
 #define END_LIMIT_NS    (2 * SIM_S) /* time for a process to exit after closing its pipe */
 #define TICK_MS         100
 #define END_TICK_MS     2
@@ -39,7 +39,7 @@ struct slot {
   pid_t pid;
   int tasks_fd, results_fd, stderr_fd; /* stderr_fd is -1 if stderr is not captured */
   struct lab_task task;
-  uint64_t deadline_ns;
+  uint64_t deadline_ns; /* SLOT_BUSY: in the worker's processor time; SLOT_ENDING: in real time */
   struct buf in;
   struct buf tail;
 };
@@ -117,6 +117,17 @@ uint64_t lab_clock_ns(void)
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
   return (uint64_t)now.tv_sec * SIM_S + (uint64_t)now.tv_nsec;
+}
+
+/* The processor time of a worker; 0 if it has ended. Unlike real time, it does not depend on how busy the machine is. */
+static uint64_t cpu_ns(const struct slot *s)
+{
+  clockid_t clock;
+  struct timespec used;
+  if (clock_getcpuclockid(s->pid, &clock) != 0 || clock_gettime(clock, &used) != 0) {
+    return 0;
+  }
+  return (uint64_t)used.tv_sec * SIM_S + (uint64_t)used.tv_nsec;
 }
 
 static void close_fd(int *fd)
@@ -322,11 +333,11 @@ static bool give(struct pool *p, struct slot *s, const struct lab_task *task)
     }
     if (attempt == 0) {
       kill_and_reap(s); /* died while idle: try a new process */
-    }                   /* the second time, read_results will see the end of the pipe */
+    } /* the second time, read_results will see the end of the pipe */
   }
   s->task = *task;
   s->served++;
-  s->deadline_ns = lab_clock_ns() + (p->config->wall_limit_ns > 0 ? p->config->wall_limit_ns : WALL_LIMIT_NS);
+  s->deadline_ns = cpu_ns(s) + (p->config->cpu_limit_ns > 0 ? p->config->cpu_limit_ns : CPU_LIMIT_NS);
   s->state = SLOT_BUSY;
   return true;
 }
@@ -409,7 +420,8 @@ static void check_deadlines(struct pool *p)
   uint64_t now = lab_clock_ns();
   for (size_t i = 0; i < p->count; i++) {
     struct slot *s = &p->slots[i];
-    if ((s->state == SLOT_BUSY || s->state == SLOT_ENDING) && now >= s->deadline_ns && !s->killed) {
+    bool late = s->state == SLOT_BUSY ? cpu_ns(s) >= s->deadline_ns : s->state == SLOT_ENDING && now >= s->deadline_ns;
+    if (late && !s->killed) {
       s->killed = s->state == SLOT_BUSY;
       kill(s->pid, SIGKILL);
     }

@@ -1,8 +1,8 @@
 /* A pool of worker processes. Each task gets an outcome, even if its worker crashes.
  *
  * The callbacks `next` and `done` are called within lab_pool_run, in the calling thread. A worker that dies gives its task the outcome
- * LAB_DIED and is replaced. A run stopped by its watchdog is repeated with LAB_TASK_EXACT; one that exceeds the wall-clock limit is killed.
- * When lab_pool_run returns, its processes, descriptors and signal handlers are gone. */
+ * LAB_DIED and is replaced. A run stopped by its watchdog is repeated with LAB_TASK_EXACT; one that exceeds the limit of processor time is
+ * killed. When lab_pool_run returns, its processes, descriptors and signal handlers are gone. */
 #ifndef VORTEX_LAB_POOL_POOL_H
 #define VORTEX_LAB_POOL_POOL_H
 
@@ -11,7 +11,7 @@
 enum lab_outcome_kind {
   LAB_RAN,   /* completed, with a result */
   LAB_DIED,  /* the process ended during the run */
-  LAB_STUCK, /* killed: no result within the wall-clock limit */
+  LAB_STUCK, /* killed: no result within the limit of processor time */
 };
 
 struct lab_outcome {
@@ -28,8 +28,8 @@ struct lab_pool_config {
   lab_run_fn run;   /* called in the worker */
   void *run_arg;
   uint64_t (*progress)(void);
-  bool show_stderr;       /* workers share our stderr; otherwise it is captured */
-  uint64_t wall_limit_ns; /* wall-clock limit per run; 0 = 120 s */
+  bool show_stderr;      /* workers share our stderr; otherwise it is captured */
+  uint64_t cpu_limit_ns; /* limit of processor time per run; 0 = 120 s */
 
   /* Called in a newly forked process to start a fresh worker: must exec the program, which then calls lab_worker_serve with these
    * descriptors. `number` counts the fresh workers. Returns only on failure. NULL = fresh workers are plain forks (for tests). */

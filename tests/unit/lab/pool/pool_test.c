@@ -22,6 +22,7 @@ enum deed {
   SPINS,          /* without progress, unless it is to count instructions */
   SPINS_FOR_EVER, /* with progress */
   SLEEPS,
+  DOZES, /* for a second, as on a machine that is busy with other things */
   TALKS, /* to stderr, a lot */
   TALKS_AND_ABORTS,
   WRITES_TO_STDOUT,
@@ -80,6 +81,9 @@ static void run(void *arg, const struct lab_task *task, struct lab_result *r)
     break;
   case SLEEPS:
     pause();
+    break;
+  case DOZES:
+    sleep(1);
     break;
   case TALKS:
     talk(100000);
@@ -305,17 +309,17 @@ TEST(test_the_watchdog_has_a_run_done_again_exactly)
   assert_int_equal(f.seen[2].flags, 0);
 }
 
-TEST(test_runs_without_an_end_are_killed)
+TEST(test_runs_are_limited_by_processor_time)
 {
   static struct fakes f;
   add(&f, SPINS_FOR_EVER, 0);
   add(&f, GOOD, 0);
-  add(&f, SLEEPS, 0);
+  add(&f, DOZES, 0);
   add(&f, GOOD, 0);
-  assert_int_equal(run_pool_with(&f, (struct lab_pool_config){.workers = 2, .wall_limit_ns = 3 * SIM_S}), LAB_POOL_DONE);
+  assert_int_equal(run_pool_with(&f, (struct lab_pool_config){.workers = 2, .cpu_limit_ns = 500 * SIM_MS}), LAB_POOL_DONE);
   assert_int_equal(f.seen[0].kind, LAB_STUCK);
   assert_int_equal(f.seen[1].kind, LAB_RAN);
-  assert_int_equal(f.seen[2].kind, LAB_STUCK);
+  assert_int_equal(f.seen[2].kind, LAB_RAN);
   assert_int_equal(f.seen[3].kind, LAB_RAN);
 }
 
