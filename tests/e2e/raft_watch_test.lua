@@ -168,8 +168,8 @@ end
 
 -- The state differs, and no result does: found when the states are compared.
 function TestConvicted.test_an_order_of_pairs_in_the_state()
-  local mark = "kv[op.type], kv['!' .. op.type] = 1, 1\n    kv.first = nil\n"
-    .. "    for name in pairs(kv) do kv.first = kv.first or name end -- order-free"
+  local mark = "kv[op.type], kv['!' .. op.type] = 1, 1\n    kv.order = ''\n"
+    .. "    for name in pairs(kv) do kv.order = kv.order .. ' ' .. name end -- order-free"
   assert_convicted(store("", mark))
 end
 

@@ -7,6 +7,7 @@ local core = require "vortex.core"
 local lab = require "vortex.lab.core"
 local compiled_schema = require "vortex.lab.compiled_schema"
 local order = require "vortex.order"
+local packed_reads = require "vortex.lab.packed_reads"
 local run_summary = require "vortex.lab.run_summary"
 local verdict = require "vortex.lab.verdict"
 local format = require "vortex.lab.format"
@@ -18,13 +19,14 @@ local now, random, request, leave = lab.now, lab.random, lab.request, lab.leave
 
 local SECOND = 1000000000
 local REPLY_TIMEOUT = 5 -- seconds
+local PART_EVENTS = 256
 local FINAL_KEY = 1 << 62
 
 ---@type vortex.workload.Test
 local test
 ---@type vortex.Workload
 local workload
-local generate, make_request, perform, complete, accepts, idempotent
+local generate, make_request, perform, complete, accepts, idempotent, pack
 local history, length
 local processes, issued, pending, asked -- by client
 local tries, served, last -- by client: number of final operations, number of served ones, and whether the newest is the last
@@ -89,7 +91,7 @@ function M.open(config)
   make_request, complete = workload.request or request_of, workload.complete or answered_value
   perform = workload.perform
   accepts = compiled_schema.all(workload.replies)
-  idempotent = workload.idempotent
+  idempotent, pack = workload.idempotent, packed_reads[workload.packs]
   return { reply_timeout = timeout_ns(workload.reply_timeout), final = workload.final ~= nil }
 end
 
@@ -121,23 +123,22 @@ function M.setup_done(node, body)
   end
 end
 
+-- Appends an event. The rare fields are not in the constructor, where they would double the size of every event.
+local function record(op, process, kind, value, err)
+  local event = { index = length, time = now(), process = process, type = kind, f = op.f, value = value }
+  event.error, event.final, event.probe, event.leaves = err, op.final, op.probe, op.leaves
+  length = length + 1
+  history[length] = event
+  return event
+end
+
 local function finish(client, outcome, value, err)
   local op = pending[client]
   pending[client], tasks[client] = nil, nil
-  local index = length
-  length = index + 1
-  history[length] = {
-    index = index,
-    time = now(),
-    process = op.process,
-    type = outcome,
-    f = op.f,
-    value = value,
-    error = err,
-    final = op.final,
-    probe = op.probe,
-    leaves = op.leaves,
-  }
+  local event = record(op, op.process, outcome, value, err)
+  if pack and outcome == "ok" then
+    pack(event)
+  end
 end
 
 -- Ends an operation with an unknown outcome. Its process never acts again; a new client replaces this one unless the workload's clients are
@@ -204,21 +205,7 @@ end
 
 -- Begins an operation. Returns whether the client waits for a reply; an operation may end without a request.
 local function begin(client, op)
-  local index = length
-  length = index + 1
-  local event = {
-    index = index,
-    time = now(),
-    process = processes[client],
-    type = "invoke",
-    f = op.f,
-    value = op.value,
-    error = nil,
-    final = op.final,
-    probe = op.probe,
-    leaves = op.leaves,
-  }
-  history[length] = event
+  local event = record(op, processes[client], "invoke", op.value)
   pending[client] = event
   if begun then
     begun[#begun + 1] = { op = op, event = event, turn = turn }
@@ -306,10 +293,23 @@ end
 ---@param client integer
 ---@param nth integer
 ---@param op table
+---@param place integer in the scenario's list
+---@param again? boolean the node did not serve the first try
 ---@return boolean waits
-function M.replay(client, nth, op)
+function M.replay(client, nth, op, place, again)
+  local checks = require "vortex.lab.scenario_operation"
   turn, healed_at, test.replayed = nth, healed_at or op.after_healing_ms and now(), true
-  return begin(client, op)
+  op.probe = again or op.probe
+  local wrong = not workloads.is_path(test.workload) and checks.wrong_member(op, workload)
+  if not wrong then
+    local ok, result = pcall(begin, client, op)
+    if ok then
+      return result
+    end
+    local member = checks.unknown_member(op) or ("value: the workload cannot %s %s"):format(op.f, format.value(op.value))
+    wrong = ("%s (%s)"):format(member, tostring(result):match "[^\n]*")
+  end
+  error(("the scenario's operations[%d].%s"):format(place, wrong), 0)
 end
 
 local function milliseconds(ns)
@@ -435,9 +435,7 @@ end
 ---@param f string e.g. "start-partition"
 ---@param value any
 function M.nemesis(f, value)
-  length = length + 1
-  history[length] =
-    { index = length - 1, time = now(), process = "nemesis", type = "info", f = f, value = value, error = nil, final = nil }
+  record({ f = f }, "nemesis", "info", value)
 end
 
 local judged, known -- the verdict, and its data apart from the history
@@ -457,16 +455,12 @@ function M.picture(how)
   return require("vortex.lab.picture").draw({ test = test, history = history, facts = known, verdict = judged }, how)
 end
 
---- Returns the history in Jepsen's EDN format.
+--- Returns a part of the history as text, which is empty behind the end. The whole text of a long run would not fit into memory.
+---@param form "edn"|"jsonl"
+---@param part integer from 0
 ---@return string
-function M.edn()
-  return require("vortex.lab.edn").text(history)
-end
-
---- Returns the history as JSON lines.
----@return string
-function M.jsonl()
-  return require("vortex.lab.jsonl").text(history)
+function M.history_text(form, part)
+  return require("vortex.lab." .. form).text(table.move(history, part * PART_EVENTS + 1, (part + 1) * PART_EVENTS, 1, {}))
 end
 
 --- Checks a history from another source with the workload's own checker.

@@ -25,6 +25,7 @@ local M = {}
 ---@field always? { node: any, time: integer, text: string } what a script had said always holds, and did not: the run ended there
 ---@field cut_short? boolean the run did not come to its end
 ---@field stopped? integer because it was to be stopped at this time
+---@field missed? integer the place in the scenario of an operation that never began
 ---@field raft? vortex.lab.RaftFacts of scripts that use Raft
 ---@field journal? vortex.lab.Journal if it was asked for
 ---@field virtual_ns? integer
@@ -391,6 +392,10 @@ function M.give(workload, test, history, malformed, facts)
   table.move(result.warnings, 1, #result.warnings, #warnings + 1, warnings)
   table.move(facts.warnings or {}, 1, #(facts.warnings or {}), #warnings + 1, warnings)
   warnings = apply_strict(test, problems, warnings)
+  if facts.missed then -- no mistake of the service, so not for --strict
+    local text = "operations[%d] of the scenario never began: its client was still waiting when the time was up"
+    warnings[#warnings + 1] = text:format(facts.missed)
+  end
   if facts.stopped and first_of(problems).valid ~= false then
     problems = { stopped_early(workload, facts) }
   end

@@ -8,6 +8,7 @@ local M = {
   name = "broadcast",
   replies = schema.workloads["broadcast"],
   reusable = false,
+  packs = "set",
   idempotent = { read = true },
 }
 

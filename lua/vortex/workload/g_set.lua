@@ -6,6 +6,7 @@ local M = {
   name = "g-set",
   replies = schema.workloads["g-set"],
   reusable = false,
+  packs = "set",
   crashes_on_error = true,
   idempotent = {},
 }

@@ -13,6 +13,7 @@ local M = {
   replies = schema.workloads["kafka"],
   operations = { send = true, poll = true, txn = true, assign = true, subscribe = true, crash = true, ["debug-topic-partitions"] = true },
   reusable = false,
+  packs = "log",
   idempotent = { assign = true },
 }
 

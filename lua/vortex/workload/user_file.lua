@@ -52,6 +52,9 @@ local FIELDS = {
   generator = a_function,
   idempotent = names,
   name = is_a("string", "a string"),
+  packs = function(value)
+    return value ~= "set" and value ~= "log" and '"set" or "log"' or nil
+  end,
   perform = a_function,
   replies = schemas,
   reply_timeout = a_timeout,

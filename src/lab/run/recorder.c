@@ -161,7 +161,7 @@ static void on_fault(void *self, bool begins, const char *what)
 
 /* ---- files ---- */
 
-static FILE *open_file(const struct lab_config *c, const char *name, struct buf *why)
+FILE *recorder_create(const struct lab_config *c, const char *name, struct buf *why)
 {
   struct buf path = {0};
   buf_printf(&path, "%s/%s%c", c->keep, name, '\0');
@@ -190,7 +190,7 @@ static int open_logs(struct recorder *r, struct buf *why)
   for (unsigned i = 0; i < r->config->nodes && !failed; i++) {
     char name[40];
     snprintf(name, sizeof name, "node-logs/n%u.log", r->config->first_name + i);
-    r->logs[i] = open_file(r->config, name, why);
+    r->logs[i] = recorder_create(r->config, name, why);
     failed = r->logs[i] == NULL;
   }
   return failed ? -1 : 0;
@@ -211,8 +211,8 @@ int recorder_open(struct recorder *r, const struct lab_config *config, struct bu
   if (config->keep == NULL) {
     return 0;
   }
-  r->messages = open_file(config, "messages.jsonl", why);
-  r->events = r->messages == NULL ? NULL : open_file(config, "events.jsonl", why);
+  r->messages = recorder_create(config, "messages.jsonl", why);
+  r->events = r->messages == NULL ? NULL : recorder_create(config, "events.jsonl", why);
   return r->events == NULL || open_logs(r, why) != 0 ? -1 : 0;
 }
 
@@ -220,16 +220,6 @@ void recorder_attach(struct recorder *r, struct sim *sim)
 {
   r->sim = sim;
   r->start_ns = sim_now(sim);
-}
-
-void recorder_write(struct recorder *r, const char *name, struct slice text)
-{
-  struct buf path = {0};
-  if (r->config->keep != NULL) {
-    buf_printf(&path, "%s/%s%c", r->config->keep, name, '\0');
-    lab_write_file(path.data, text);
-  }
-  buf_free(&path);
 }
 
 static void close_file(FILE *file)

@@ -57,8 +57,8 @@ void recorder_attach(struct recorder *r, struct sim *sim);
 /* Records an event that the simulation itself does not report. */
 void recorder_event(struct recorder *r, const char *kind, const char *who, struct slice what);
 
-/* Writes a file into the --keep folder, if there is one. Errors are ignored. */
-void recorder_write(struct recorder *r, const char *name, struct slice text);
+/* Creates a file in the --keep folder. Returns it owned, or NULL with a message. */
+FILE *recorder_create(const struct lab_config *c, const char *name, struct buf *why);
 
 void recorder_close(struct recorder *r);
 

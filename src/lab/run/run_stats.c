@@ -132,6 +132,10 @@ void run_stats_push(void *lua, void *arg)
   if (t->stopped) {
     field_set_integer(L, "stopped", t->config->until_ns);
   }
+  const struct lab_operation *missed = t->schedule != NULL ? operation_schedule_missed(t->schedule) : NULL;
+  if (missed != NULL && t->phase != PHASE_START && !t->ends_early) {
+    field_set_integer(L, "missed", missed - t->config->scenario->operations);
+  }
   const struct assertions_failure *claim = assertions_failure(t->assertions);
   if (claim->failed) {
     push_named(L, t, claim->node);

@@ -19,7 +19,6 @@
 #define CAUSE_WORKLOAD  UINT64_C(0x776f726b)
 
 #define REST_NS  (10 * SIM_S)   /* between healing and the final operations, as in Maelstrom */
-#define FINAL_NS (20 * SIM_S)   /* each node must serve a request again within this time */
 #define RETRY_NS (500 * SIM_MS) /* between two tries of a final operation */
 
 static const volatile uint64_t *volatile running; /* progress counter of the running cluster; NULL = none */
@@ -328,7 +327,7 @@ static void final_operations(struct trial *t)
   setup_requests_clear(t, false);
   t->phase = PHASE_FINAL;
   t->healed_ns = sim_now(t->sim);
-  t->final_end_ns = t->healed_ns + FINAL_NS;
+  t->final_end_ns = t->healed_ns + LAB_FINAL_NS;
   if (t->schedule != NULL) {
     operation_schedule_heal(t->schedule);
   }
@@ -360,7 +359,11 @@ static void judge(struct trial *t, struct lab_result *result)
 {
   run_stats_collect_crashes(t);
   workload_verdict(t->workload, run_stats_push, t, result);
-  if (workload_error(t->workload).len > 0) {
+  if (workload_is_full(t->workload)) {
+    result->verdict = LAB_UNKNOWN;
+    buf_printf(&result->reason, "the workload reached its limit of %u MiB of memory after %llu operations: lower --time-limit or --rate",
+               (unsigned)(ARENA_BYTES >> 20), (unsigned long long)t->operations);
+  } else if (workload_error(t->workload).len > 0) {
     broken(result, workload_error(t->workload));
   }
 }
@@ -368,7 +371,7 @@ static void judge(struct trial *t, struct lab_result *result)
 static void draw(struct trial *t, struct lab_result *result)
 {
   struct buf why = {0};
-  if (t->config->pictures != NULL && result->verdict != LAB_BROKEN && !pictures_draw(t->config->pictures, t->workload, &why)) {
+  if (t->config->pictures != NULL && workload_error(t->workload).len == 0 && !pictures_draw(t->config->pictures, t->workload, &why)) {
     broken(result, buf_slice(&why));
   }
   buf_free(&why);
@@ -378,12 +381,15 @@ static void keep_history(struct trial *t)
 {
   static const char *const forms[] = {"edn", "jsonl"};
   for (int i = 0; t->config->keep != NULL && i < 2; i++) {
-    struct buf text = {0};
+    struct buf why = {0};
     char name[24];
     snprintf(name, sizeof name, "history.%s", forms[i]);
-    workload_history(t->workload, forms[i], &text);
-    recorder_write(&t->recorder, name, buf_slice(&text));
-    buf_free(&text);
+    FILE *file = recorder_create(t->config, name, &why);
+    if (file != NULL) {
+      workload_history(t->workload, forms[i], file);
+      fclose(file);
+    }
+    buf_free(&why);
   }
 }
 

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "lab/history/field.h"
 #include "lab/run/arena.h"
+#include "lab/run/packed_list.h"
 #include "lab/run/pictures.h"
 #include "lab/run/print.h"
 #include "lab/run/sandbox.h"
@@ -26,6 +27,7 @@ struct workload {
   int trial_ref;         /* registry reference of the module vortex.lab.trial */
   uint64_t instructions; /* executed in the current call */
   bool judging;
+  bool full; /* the error is a lack of memory */
   struct buf error;
   struct buf body;
   uint64_t reply_timeout_ns;
@@ -91,7 +93,9 @@ static int l_random(lua_State *L)
 
 static int open_core(lua_State *L)
 {
-  static const luaL_Reg functions[] = {{"request", l_request}, {"leave", l_leave}, {"now", l_now}, {"random", l_random}, {NULL, NULL}};
+  static const luaL_Reg functions[] = {
+      {"request", l_request},         {"leave", l_leave}, {"now", l_now}, {"random", l_random}, {"pack", packed_list_pack},
+      {"unpack", packed_list_unpack}, {NULL, NULL}};
   luaL_newlibtable(L, functions);
   lua_pushvalue(L, lua_upvalueindex(1));
   luaL_setfuncs(L, functions, 1);
@@ -136,12 +140,75 @@ static int traceback(lua_State *L)
   return 1;
 }
 
+/* Stores the error on top of the stack. A lack of memory is recognized by its text, since coroutines and checkers raise it anew. */
+static void keep_error(struct workload *w)
+{
+  size_t len;
+  const char *text = luaL_tolstring(w->L, -1, &len);
+  if (w->error.len == 0) {
+    buf_append(&w->error, text, len);
+    w->full = strstr(text, "not enough memory") != NULL;
+  }
+}
+
+struct pushing {
+  void (*push)(void *L, void *arg);
+  void *arg;
+};
+
+static int l_push(lua_State *L)
+{
+  const struct pushing *p = lua_touserdata(L, 1);
+  p->push(L, p->arg);
+  return 1;
+}
+
+/* Pushes an argument for call() that needs memory. If there is none, call() will fail. */
+static void push_protected(struct workload *w, void (*push)(void *L, void *arg), void *arg)
+{
+  lua_pushcfunction(w->L, l_push);
+  lua_pushlightuserdata(w->L, &(struct pushing){push, arg});
+  if (lua_pcall(w->L, 1, 1, 0) != LUA_OK) {
+    keep_error(w);
+    lua_pop(w->L, 1);
+  }
+}
+
+struct text {
+  struct slice bytes;
+  struct script *decoder; /* for JSON; NULL = a string */
+};
+
+static void push_text(void *L, void *arg)
+{
+  const struct text *text = arg;
+  if (text->decoder != NULL) {
+    codec_decode(text->decoder, L, text->bytes);
+  } else {
+    lua_pushlstring(L, text->bytes.ptr, text->bytes.len);
+  }
+}
+
+static void push_json(struct workload *w, struct slice json)
+{
+  push_protected(w, push_text, &(struct text){json, w->script});
+}
+
+static void push_string(struct workload *w, const char *string)
+{
+  push_protected(w, push_text, &(struct text){slice_of(string, strlen(string)), NULL});
+}
+
 /* Calls trial.<name> with the nargs values on top of the stack. On an error, stores it, removes all values and returns false. `plain` =
  * without a traceback. */
 static bool call(struct workload *w, const char *name, int nargs, int nresults, bool plain)
 {
   lua_State *L = w->L;
   int base = lua_gettop(L) - nargs;
+  if (w->error.len > 0) {
+    lua_settop(L, base);
+    return false;
+  }
   w->instructions = 0;
   lua_rawgeti(L, LUA_REGISTRYINDEX, w->trial_ref);
   lua_getfield(L, -1, name);
@@ -156,11 +223,7 @@ static bool call(struct workload *w, const char *name, int nargs, int nresults, 
     lua_remove(L, base + 1);
   }
   if (status != LUA_OK) {
-    size_t len;
-    const char *text = luaL_tolstring(L, -1, &len);
-    if (w->error.len == 0) {
-      buf_append(&w->error, text, len);
-    }
+    keep_error(w);
     lua_settop(L, base);
     return false;
   }
@@ -302,6 +365,11 @@ struct slice workload_error(const struct workload *w)
   return buf_slice(&w->error);
 }
 
+bool workload_is_full(const struct workload *w)
+{
+  return w->full;
+}
+
 uint64_t workload_reply_timeout_ns(const struct workload *w)
 {
   return w->reply_timeout_ns;
@@ -316,9 +384,6 @@ bool workload_setup(struct workload *w, unsigned index, struct buf *out)
 {
   lua_State *L = w->L;
   bool some = false;
-  if (w->error.len > 0) {
-    return false;
-  }
   lua_pushinteger(L, (lua_Integer)index);
   if (call(w, "setup", 1, 1, false) && lua_istable(L, -1)) {
     struct codec_error error;
@@ -334,12 +399,9 @@ bool workload_setup(struct workload *w, unsigned index, struct buf *out)
 
 void workload_setup_done(struct workload *w, unsigned index, const struct slice *body)
 {
-  if (w->error.len > 0) {
-    return;
-  }
   lua_pushinteger(w->L, (lua_Integer)index);
   if (body != NULL) {
-    codec_decode(w->script, w->L, *body);
+    push_json(w, *body);
   } else {
     lua_pushnil(w->L);
   }
@@ -349,13 +411,10 @@ void workload_setup_done(struct workload *w, unsigned index, const struct slice 
 
 void workload_nemesis(struct workload *w, bool begins, const char *what)
 {
-  if (w->error.len > 0) {
-    return;
-  }
-  lua_pushfstring(w->L, "%s-", begins ? "start" : "stop");
-  lua_pushlstring(w->L, what, strcspn(what, " :"));
-  lua_concat(w->L, 2);
-  lua_pushlstring(w->L, what, strlen(what));
+  char f[40];
+  snprintf(f, sizeof f, "%s-%.*s", begins ? "start" : "stop", (int)strcspn(what, " :"), what);
+  push_string(w, f);
+  push_string(w, what);
   call(w, "nemesis", 2, 0, false);
   lua_settop(w->L, 0);
 }
@@ -363,9 +422,6 @@ void workload_nemesis(struct workload *w, bool begins, const char *what)
 /* Calls trial.<name>(client, nth), and returns the result as a boolean. */
 static bool turn(struct workload *w, const char *name, unsigned client, uint64_t nth)
 {
-  if (w->error.len > 0) {
-    return false;
-  }
   lua_pushinteger(w->L, (lua_Integer)client);
   lua_pushinteger(w->L, (lua_Integer)nth);
   bool result = call(w, name, 2, 1, false) && lua_toboolean(w->L, -1);
@@ -380,9 +436,6 @@ bool workload_next(struct workload *w, unsigned client, uint64_t nth)
 
 enum workload_final workload_final(struct workload *w, unsigned client, uint64_t nth)
 {
-  if (w->error.len > 0) {
-    return WORKLOAD_DONE;
-  }
   enum workload_final result = WORKLOAD_DONE;
   lua_pushinteger(w->L, (lua_Integer)client);
   lua_pushinteger(w->L, (lua_Integer)nth);
@@ -396,17 +449,12 @@ enum workload_final workload_final(struct workload *w, unsigned client, uint64_t
 bool workload_replay(struct workload *w, const struct lab_operation *o, uint64_t nth, bool again)
 {
   lua_State *L = w->L;
-  if (w->error.len > 0) {
-    return false;
-  }
   lua_pushinteger(L, (lua_Integer)o->client);
   lua_pushinteger(L, (lua_Integer)nth);
-  codec_decode(w->script, L, o->text);
-  if (again) {
-    lua_pushboolean(L, true);
-    lua_setfield(L, -2, "probe");
-  }
-  bool result = call(w, "replay", 3, 1, false) && lua_toboolean(L, -1);
+  push_json(w, o->text);
+  lua_pushinteger(L, o - w->config->scenario->operations);
+  lua_pushboolean(L, again);
+  bool result = call(w, "replay", 5, 1, true) && lua_toboolean(L, -1);
   lua_settop(L, 0);
   return result;
 }
@@ -437,11 +485,8 @@ void workload_abandon(struct workload *w, unsigned client)
 
 bool workload_reply(struct workload *w, unsigned client, struct slice body)
 {
-  if (w->error.len > 0) {
-    return false;
-  }
   lua_pushinteger(w->L, (lua_Integer)client);
-  codec_decode(w->script, w->L, body);
+  push_json(w, body);
   bool result = call(w, "reply", 2, 1, false) && lua_toboolean(w->L, -1);
   lua_settop(w->L, 0);
   return result;
@@ -461,11 +506,8 @@ static void append_field(lua_State *L, const char *key, struct buf *out)
 void workload_verdict(struct workload *w, void (*facts)(void *L, void *arg), void *arg, struct lab_result *result)
 {
   lua_State *L = w->L;
-  if (w->error.len > 0) {
-    return;
-  }
   w->judging = true;
-  facts(L, arg);
+  push_protected(w, facts, arg);
   if (call(w, "verdict", 1, 1, false)) {
     int type = lua_getfield(L, -1, "valid");
     result->verdict = type == LUA_TSTRING ? LAB_UNKNOWN : lua_toboolean(L, -1) ? LAB_VALID : LAB_INVALID;
@@ -508,14 +550,17 @@ bool workload_picture(struct workload *w, const char *form, const struct lab_pic
   return drawn;
 }
 
-void workload_history(struct workload *w, const char *form, struct buf *out)
+void workload_history(struct workload *w, const char *form, FILE *out)
 {
-  if (w->error.len == 0 && call(w, form, 0, 1, false)) {
-    size_t len;
-    const char *text = lua_tolstring(w->L, -1, &len);
-    if (text != NULL) {
-      buf_append(out, text, len);
+  size_t len = 1;
+  w->judging = true;
+  for (lua_Integer part = 0; len > 0 && w->error.len == 0; part++) {
+    push_string(w, form);
+    lua_pushinteger(w->L, part);
+    if (call(w, "history_text", 2, 1, false)) {
+      const char *text = lua_tolstring(w->L, -1, &len);
+      fwrite(text, 1, len, out);
     }
+    lua_settop(w->L, 0);
   }
-  lua_settop(w->L, 0);
 }

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "base/buf.h"
 #include "base/slice.h"
@@ -36,6 +37,9 @@ void workload_free(struct workload *w);
 
 /* The error that broke the test; empty = none. */
 struct slice workload_error(const struct workload *w);
+
+/* Whether that error is a lack of memory: a limit of the simulator, and nobody's mistake. */
+bool workload_is_full(const struct workload *w);
 
 uint64_t workload_reply_timeout_ns(const struct workload *w);
 bool workload_has_final(const struct workload *w);
@@ -84,7 +88,7 @@ void workload_verdict(struct workload *w, void (*facts)(void *L, void *arg), voi
  * failure. */
 bool workload_picture(struct workload *w, const char *form, const struct lab_pictures *p, struct buf *out);
 
-/* The history as text: `form` is "edn" or "jsonl". */
-void workload_history(struct workload *w, const char *form, struct buf *out);
+/* Writes the history: `form` is "edn" or "jsonl". */
+void workload_history(struct workload *w, const char *form, FILE *out);
 
 #endif

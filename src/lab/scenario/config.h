@@ -11,6 +11,7 @@
 
 #define LAB_FAULTS_MAX 16
 #define LAB_LWW_NEVER  UINT64_MAX
+#define LAB_FINAL_NS   (20 * SIM_S) /* length of the final phase: each node must serve a request again within it */
 
 struct lab_pictures;
 struct lab_scenario;

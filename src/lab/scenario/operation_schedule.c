@@ -19,6 +19,7 @@ struct operation_schedule {
   unsigned clients;
   bool has_final;
   bool healed;
+  const struct lab_operation *skipped; /* the first one that the end of the load has passed over */
 };
 
 static void add(struct operation_schedule *r, const struct lab_scenario *s, bool after_healing)
@@ -73,6 +74,7 @@ void operation_schedule_heal(struct operation_schedule *r)
   for (unsigned i = 0; i < r->clients; i++) {
     struct list *list = &r->lists[i];
     while (list->taken < list->count && !list->at[list->taken]->after_healing) {
+      r->skipped = r->skipped != NULL ? r->skipped : list->at[list->taken];
       list->taken++;
     }
   }
@@ -100,4 +102,13 @@ const struct lab_operation *operation_schedule_take(struct operation_schedule *r
   assert(o != NULL);
   r->lists[client].taken++;
   return o;
+}
+
+const struct lab_operation *operation_schedule_missed(const struct operation_schedule *r)
+{
+  const struct lab_operation *missed = r->skipped;
+  for (unsigned i = 0; i < r->clients && missed == NULL; i++) {
+    missed = operation_schedule_next(r, i);
+  }
+  return missed;
 }

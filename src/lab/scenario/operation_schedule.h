@@ -23,4 +23,7 @@ const struct lab_operation *operation_schedule_last(const struct operation_sched
 /* Removes and returns the next operation. There must be one. */
 const struct lab_operation *operation_schedule_take(struct operation_schedule *r, unsigned client);
 
+/* At the end of a run: an operation that was never taken, or NULL. */
+const struct lab_operation *operation_schedule_missed(const struct operation_schedule *r);
+
 #endif

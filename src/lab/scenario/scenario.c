@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/encoding.h"
 #include "base/memory.h"
+#include "base/name.h"
 #include "lab/scenario/scenario_reader.h"
 #include "json/iter.h"
 #include "json/read.h"
@@ -140,6 +142,28 @@ bool reader_node(struct reader *r, struct slice value, unsigned *out)
 
 /* ---- lists ---- */
 
+/* Refuses an operation without a necessary member. Names the member that resembles it, if there is one. */
+static bool refuse_missing(struct reader *r, struct slice object, const char *name, const char *other, const char *wanted)
+{
+  struct json_iter it;
+  struct slice value;
+  json_iter_init(&it, object);
+  while (json_iter_member(&it, &r->key, &value)) {
+    if (name_distance(r->key, name) <= 2 || (other != NULL && name_distance(r->key, other) <= 2)) {
+      return reader_refuse(r, "%s expected", wanted);
+    }
+  }
+  r->key = (struct slice){0};
+  return reader_refuse(r, "%s expected", wanted);
+}
+
+/* Refuses a time at which nothing would happen any more. */
+static bool refuse_late(struct reader *r, const char *key, uint64_t at_ns, const char *end, uint64_t end_ns)
+{
+  r->key = slice_of(key, strlen(key));
+  return reader_refuse(r, "%.15g is too late: %s %.15g", (double)at_ns / 1e6, end, (double)end_ns / 1e6);
+}
+
 static bool read_operation(struct reader *r, struct slice object, struct lab_operation *o)
 {
   struct json_iter it;
@@ -176,10 +200,21 @@ static bool read_operation(struct reader *r, struct slice object, struct lab_ope
   }
   r->key = (struct slice){0};
   o->client = (unsigned)client;
-  if (!has_f || !has_client) {
-    return reader_refuse(r, "\"%s\" expected", has_f ? "client" : "f");
+  if (!has_f) {
+    return reader_refuse(r, "\"f\" expected");
   }
-  return has_time != o->after_healing || reader_refuse(r, "either \"at_ms\" or \"after_healing_ms\" expected");
+  if (!has_client) {
+    return refuse_missing(r, object, "client", NULL, "\"client\"");
+  }
+  if (has_time == o->after_healing) {
+    const char *wanted = "either \"at_ms\" or \"after_healing_ms\"";
+    return has_time ? reader_refuse(r, "%s expected", wanted) : refuse_missing(r, object, "at_ms", "after_healing_ms", wanted);
+  }
+  if (o->after_healing) {
+    return o->at_ns < LAB_FINAL_NS || refuse_late(r, "after_healing_ms", o->at_ns, "the final operations end at", LAB_FINAL_NS);
+  }
+  uint64_t end_ns = r->s->config.time_limit_ns;
+  return o->at_ns < end_ns || refuse_late(r, "at_ms", o->at_ns, "run.time_limit_ms is", end_ns);
 }
 
 /* Reads a sender or receiver. A name in the form of a node's must be that of an existing node; others are clients, services or "test". */
@@ -297,6 +332,9 @@ static bool read_faults(struct reader *r, struct slice list)
     if (!object_expected(r, element) || !reader_fault(r, element, &f->event)) {
       return false;
     }
+    if (f->event.begin_ns > s->config.time_limit_ns) {
+      return refuse_late(r, "begin_ms", f->event.begin_ns, "run.time_limit_ms is", s->config.time_limit_ns);
+    }
     s->events[r->index++] = f->event;
   }
   return true;
@@ -405,8 +443,8 @@ bool lab_scenario_read(struct lab_scenario *s, struct slice text, struct buf *wh
 {
   *s = (struct lab_scenario){0};
   buf_append_slice(&s->source, text);
-  buf_append_char(&s->source, '\0'); /* the decoder reads one byte after a value */
-  text = slice_of(s->source.data, text.len);
+  encoding_to_utf8(&s->source); /* with a NUL behind it: the decoder reads one byte after a value */
+  text = buf_slice(&s->source);
   struct json_error error;
   if (json_scan(text, &error) != 0) {
     size_t line = 1;

@@ -22,6 +22,7 @@ function M.new()
       return lab.time
     end,
     random = mix,
+    pack = function() end, -- as for lists that cannot be packed
     request = function(client, body)
       lab.sent[client] = core.decode(core.encode(body))
     end,
@@ -33,6 +34,14 @@ function M.new()
   lab.trial = require "vortex.lab.trial"
   package.loaded["vortex.lab.trial"] = nil
   return lab
+end
+
+function M:jsonl()
+  local parts = {}
+  while parts[#parts] ~= "" do
+    parts[#parts + 1] = self.trial.history_text("jsonl", #parts)
+  end
+  return table.concat(parts)
 end
 
 local function nodes(n)
@@ -116,7 +125,7 @@ end
 -- The events of the history, from the JSON lines.
 function M:history()
   local events = {}
-  for line in self.trial.jsonl():gmatch "[^\n]+" do
+  for line in self:jsonl():gmatch "[^\n]+" do
     events[#events + 1] = core.decode(line)
   end
   return events
