@@ -281,13 +281,13 @@ end
 function TestNode.test_which_nodes_there_are()
   local t = view "n7"
   lu.assertEquals(t.status, 3)
-  lu.assertStrContains(t.text, "--node: there is no node n7; there are n0 to n1\n")
+  lu.assertStrContains(t.text, "--node: there is no node n7; there are n0 to n1 (or ")
   local alone = trial.command { "test", "--node", "n1", "--node-count", "1", "-w", "echo", BROADCAST }
-  lu.assertStrContains(alone.text, "--node: there is no node n1; there is only n0\n")
+  lu.assertStrContains(alone.text, "--node: there is no node n1; there is only n0 (or ")
   for _, wrong in ipairs { "seven", "n", "n1:", "n1:all" } do
     local p = trial.command { "test", "--node", wrong, BROADCAST }
     lu.assertEquals(p.exit_code, 3)
-    suite.assert_words(p.stderr_text, "--node: a node, such as n2", wrong)
+    suite.assert_words(p.text, "--node: there is no node " .. wrong .. ";", "NODE:raft")
   end
 end
 

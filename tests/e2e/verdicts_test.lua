@@ -108,7 +108,7 @@ for name, service in pairs(SERVICES) do -- order-free
   local id = name:gsub("-", "_")
   TestWorkloads["test_" .. id .. "_right"] = function()
     local result = run(name, service[1])
-    lu.assertEquals(result.process.lines[#result.process.lines], "VALID")
+    lu.assertStrMatches(result.process.lines[#result.process.lines], "VALID: but one run without faults says little%..*")
     assert_checked(result, name, 0)
   end
   TestWorkloads["test_" .. id .. "_wrong"] = function()

@@ -327,7 +327,7 @@ local function add_events(collector, at, events, from, to)
       add_fault(collector, faults, at, event)
     elseif event.kind == "raft" then
       add_fault(collector, {}, at, event)
-    elseif event.time >= from and event.time <= to and logs < LOGS_MAX then
+    elseif column and event.time >= from and event.time <= to and logs < LOGS_MAX then
       logs = logs + 1
       add_log(collector, at, event)
     end

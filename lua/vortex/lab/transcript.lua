@@ -1,7 +1,8 @@
 --- Tells a small run as text: operations, messages and results in the order of time.
 ---
 --- If there are too many lines, the least important ones are omitted: first messages that arrived as expected, then those dropped by a
---- partition, which the line about the fault implies.
+--- partition, which the line about the fault implies, then log entries below a warning.
+local core = require "vortex.core"
 local order = require "vortex.order"
 local history_pairs = require "vortex.lab.history_pairs"
 local format = require "vortex.lab.format"
@@ -10,10 +11,11 @@ local M = {}
 
 local LINES_MAX = 30
 local MESSAGES_MAX = 20000 -- a run with more messages is not told
+local NOTES_MAX = 8 -- different log entries of one level, or stale answers; twice as many for marked operations
 local LATE = 2 -- a message is late after this multiple of the usual delay
 
 -- Importance of a line.
-local MUST, CUT, ARRIVED = 1, 2, 3
+local MUST, LOGGED, CUT, ARRIVED = 1, 2, 3, 4
 
 local FATES = { cut = "cut off", lost = "lost", gone = "nobody is there", pending = "still under way" }
 
@@ -63,7 +65,7 @@ function Story:tell_operation(event, done, test, is_marked)
 end
 
 function Story:tell_operations(history, test, events)
-  local completion, marked = history_pairs.completions(history), {}
+  local completion, marked = history_pairs.completions(history), self.marked
   for _, index in ipairs(events or {}) do
     marked[index] = true
   end
@@ -74,11 +76,42 @@ function Story:tell_operations(history, test, events)
   end
 end
 
--- ---- faults, starts and ends of nodes ----
+-- ---- faults, starts and ends of nodes, logs ----
+
+local NOTES = {
+  debug = { "%s logs: %s", LOGGED },
+  info = { "%s logs: %s", LOGGED },
+  warn = { "%s warns: %s", MUST },
+  error = { "%s logs: %s", MUST },
+  stale = { "%s %s", MUST },
+}
+
+-- Adds a log entry or a stale answer. A repetition is only counted. Warnings and errors also count as repetitions if they come from another
+-- node, or have other numbers than those of lines.
+function Story:tell_note(event)
+  local pattern, weight = table.unpack(NOTES[event.kind])
+  local text = "  " .. pattern:format(event.who, format.shortened(event.text, 140))
+  local key = (event.kind == "warn" or event.kind == "error") and text:gsub("([^:%d])%d+", "%1") or text
+  local before, told = self.notes[key], self.told[event.kind] or 0
+  if before then
+    before.count = before.count + 1
+    before.line.text = ("%s (%s times)"):format(before.text, format.count(before.count))
+  elseif told < NOTES_MAX or event.operation and self.marked[event.operation] and told < 2 * NOTES_MAX then
+    self:add(event.time, event.place, weight, text)
+    self.notes[key], self.told[event.kind] = { text = text, count = 1, line = self.lines[#self.lines] }, told + 1
+  else
+    self.left_out = self.left_out + 1
+  end
+end
 
 function Story:tell_events(journal)
-  for _, event in ipairs(journal.events(0)) do
-    if event.kind == "fault" then
+  local started = {}
+  for _, event in ipairs(journal.events()) do
+    if event.kind == "node" and event.text == "start" and not started[event.who] then
+      started[event.who] = true
+    elseif NOTES[event.kind] and (event.time >= 0 or NOTES[event.kind][2] == MUST) then
+      self:tell_note(event)
+    elseif event.kind == "fault" then
       self:add(event.time, event.place, MUST, event.text .. ": begins")
     elseif event.kind == "fault-end" then
       self:add(event.time, event.place, MUST, event.text .. ": ends")
@@ -131,6 +164,17 @@ local function judge(message, usual)
   end
 end
 
+-- The type of a message. Of an error, also its name and text.
+local function subject(message)
+  local body = message.type == "error" and core.decode(message.line).body
+  if not body or math.type(body.code) ~= "integer" then
+    return message.type
+  end
+  local known, usual = pcall(core.error_new, body.code)
+  local name = known and usual.name or body.code
+  return "error " .. format.error { name, not (known and body.text == usual.text) and body.text or nil }
+end
+
 -- Combines messages of the same type that were sent at the same time and had the same fate.
 function Story:tell_messages(journal)
   local messages, groups, list = journal.messages(0), {}, {}
@@ -138,7 +182,7 @@ function Story:tell_messages(journal)
   for _, message in ipairs(messages) do
     local fate, weight = judge(message, usual)
     if fate and not is_client(message.src) and not is_client(message.dest) then
-      local key = ("%d %s%s"):format(message.sent, message.type, fate)
+      local key = ("%d %s%s"):format(message.sent, subject(message), fate)
       local group = groups[key]
       if not group then
         group = { first = message, fate = fate, weight = weight, from = {}, to = {} }
@@ -149,7 +193,7 @@ function Story:tell_messages(journal)
   end
   for _, group in ipairs(list) do
     local first = group.first
-    local text = ("  %s → %s: %s%s"):format(names(group.from), names(group.to), first.type, group.fate)
+    local text = ("  %s → %s: %s%s"):format(names(group.from), names(group.to), subject(first), group.fate)
     self:add(first.sent, first.place, group.weight, text)
   end
 end
@@ -157,8 +201,8 @@ end
 -- ---- selection and output ----
 
 function Story:choose()
-  local lines, left_out = self.lines, 0
-  for _, weight in ipairs { ARRIVED, CUT } do
+  local lines, left_out = self.lines, self.left_out
+  for _, weight in ipairs { ARRIVED, CUT, LOGGED } do
     if #lines > LINES_MAX then
       local kept = {}
       for _, line in ipairs(lines) do
@@ -179,7 +223,7 @@ end
 ---@param events? integer[] `index`es of the invocations that show what is wrong: they are marked
 ---@param lines string[]
 function M.explain(history, test, journal, events, lines)
-  local story = setmetatable({ lines = {}, tried = {} }, Story)
+  local story = setmetatable({ lines = {}, tried = {}, marked = {}, notes = {}, told = {}, left_out = 0 }, Story)
   story:tell_operations(history, test, events)
   story:tell_events(journal)
   if journal.count(0) <= MESSAGES_MAX then
@@ -205,7 +249,7 @@ function M.explain(history, test, journal, events, lines)
   if #chosen > LINES_MAX then
     lines[#lines + 1] = ("  … and %s more"):format(format.count(#chosen - LINES_MAX))
   elseif left_out > 0 then
-    lines[#lines + 1] = ("  (%s of messages left out)"):format(format.plural(left_out, "line", "lines"))
+    lines[#lines + 1] = ("  (%s of messages and logs left out)"):format(format.plural(left_out, "line", "lines"))
   end
   lines[#lines + 1] = ""
 end

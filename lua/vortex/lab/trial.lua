@@ -6,6 +6,7 @@
 local core = require "vortex.core"
 local lab = require "vortex.lab.core"
 local compiled_schema = require "vortex.lab.compiled_schema"
+local mistakes = require "vortex.lab.mistakes"
 local order = require "vortex.order"
 local packed_reads = require "vortex.lab.packed_reads"
 local run_summary = require "vortex.lab.run_summary"
@@ -36,6 +37,7 @@ local begun -- for scenarios: { op =, event =, turn = } of every invocation
 local turn -- how many times the current client could act so far
 local healed_at -- time of the first final operation after all faults had ended
 local malformed -- { { count =, text = } … }, one for each kind of malformed reply
+local noticed -- mistakes of the script
 
 local draw_key, draws = 0, 0
 
@@ -85,7 +87,7 @@ function M.open(config)
     processes[client], issued[client], tries[client], served[client], memories[client] = client, 0, 0, 0, {}
   end
   test.processes = processes
-  history, length, malformed = {}, 0, {}
+  history, length, malformed, noticed = {}, 0, {}, mistakes.new()
   begun, turn, healed_at = config.noted and {} or nil, 0, nil
   generate = workload.generator(test)
   make_request, complete = workload.request or request_of, workload.complete or answered_value
@@ -106,20 +108,19 @@ end
 ---@param node integer
 ---@param body vortex.Body?
 function M.setup_done(node, body)
-  local name = test.nodes[node + 1]
   local wrong
   if not body then
-    wrong = name .. " did not answer the workload's set-up"
+    wrong = "did not answer the workload's set-up"
   elseif body.type == "error" then
-    wrong = ("%s answered the workload's set-up with an error: %s"):format(name, tostring(body.text))
+    wrong = "answered the workload's set-up with an error: " .. tostring(body.text)
   else
     local asked_type = workload.setup(test, node).type
     local reason = accepts[asked_type] and accepts[asked_type](body)
-    wrong = reason and ("%s answered the workload's set-up with a malformed reply: %s"):format(name, reason)
+    wrong = reason and "answered the workload's set-up with a malformed reply: " .. reason
   end
   if wrong then
     test.setup_failures = test.setup_failures or {}
-    table.insert(test.setup_failures, wrong)
+    table.insert(test.setup_failures, { node = node, what = wrong })
   end
 end
 
@@ -387,7 +388,7 @@ local function note_malformed(client, wrong)
       return
     end
   end
-  malformed[#malformed + 1] = { kind = kind, count = 1, text = wrong, process = processes[client] }
+  malformed[#malformed + 1] = { kind = kind, count = 1, text = wrong, process = processes[client], type = asked[client] }
 end
 
 local function answer(client, body)
@@ -436,6 +437,17 @@ end
 ---@param value any
 function M.nemesis(f, value)
   record({ f = f }, "nemesis", "info", value)
+  noticed:fault(f:find "^start" ~= nil, now())
+end
+
+--- Records a mistake that a node has noticed in its script.
+---@param node integer
+---@param time integer
+---@param kind string
+---@param where string
+---@param text string
+function M.mistake(node, time, kind, where, text)
+  noticed:add(kind, where, text, test.nodes[node + 1], time)
 end
 
 local judged, known -- the verdict, and its data apart from the history
@@ -444,6 +456,7 @@ local judged, known -- the verdict, and its data apart from the history
 ---@param facts vortex.lab.Facts
 ---@return { valid: vortex.Validity, kind: string?, reason: string, text: string }
 function M.verdict(facts)
+  facts.mistakes = noticed
   judged, known = verdict.give(workload, test, history, malformed, facts), facts
   return judged
 end

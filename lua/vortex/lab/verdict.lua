@@ -19,6 +19,9 @@ local M = {}
 ---@field started? any[] further nodes that did not answer their init
 ---@field liveness? { node: any }[] the nodes that did nothing useful after everything had healed
 ---@field warnings? string[]
+---@field mistakes vortex.lab.Mistakes
+---@field handler_position? fun(type: string): string? file and line
+---@field full? { node: any, mebibytes: integer } a node that has reached the simulator's limit of memory
 ---@field errors_logged? integer entries of level error in the nodes' logs
 ---@field first_error? string the first of them
 ---@field faults? table<string, integer> how many of each kind
@@ -70,8 +73,8 @@ local M = {}
 ---@class vortex.lab.Happening
 ---@field time integer
 ---@field place integer
----@field kind string "node", "fault", "fault-end", "raft", or a log's level
----@field who string a node, "nemesis" or "watch"
+---@field kind string "node", "fault", "fault-end", "raft", "stale", or a log's level
+---@field who string a node, a service, "nemesis" or "watch"
 ---@field text string "kill", "partition one: n2 | n0 n1", what was logged
 ---@field operation? integer
 
@@ -160,6 +163,23 @@ local function may_be_chance(of, counts)
   return (1 - of.completed / counts.completed) ^ counts.served > CHANCE_MIN
 end
 
+-- Returns a line for each type of operation, with its most frequent error.
+local function usual_errors(names, history)
+  local lines = {}
+  for _, f in ipairs(names) do
+    local counts, usual = {}, nil
+    for _, event in ipairs(history) do
+      if event.f == f and event.error then
+        local text = format.error(event.error)
+        counts[text] = (counts[text] or 0) + 1
+        usual = counts[text] > (counts[usual] or 0) and text or usual
+      end
+    end
+    lines[#lines + 1] = usual and ("%s: %s (%s)"):format(f, usual, format.plural(counts[usual], "time", "times"))
+  end
+  return lines
+end
+
 -- Checks the success rate. Returns a problem and a warning, each nil if there is none.
 local function statistics(counts, facts, history)
   local recovered = facts.liveness and #facts.liveness == 0
@@ -177,7 +197,7 @@ local function statistics(counts, facts, history)
       return event.f == without[1]
     end)
     local kind = counts.by_f[without[1]].served == 0 and "no-success" or "no-success-for-data"
-    nothing = problem(kind, none_succeeded(without), nil, events)
+    nothing = problem(kind, none_succeeded(without), usual_errors(without, history), events)
   end
   return nothing, #by_chance > 0 and none_succeeded(by_chance) or nil
 end
@@ -197,19 +217,33 @@ end
 
 local CRASH_KINDS = { ["ended"] = "crash", ["ran away"] = "runaway", ["did not start again"] = "no-start" }
 
-local function crashes(test, entries, problems)
-  for i, crash in ipairs(entries) do
+-- Reports failures of nodes. Those that differ only in numbers, such as times and names, are told once.
+local function failures(test, entries, problems, kind)
+  local groups, by_text = {}, {}
+  for _, entry in ipairs(entries) do
+    local text = (entry.what .. (entry.text or "")):gsub("%d+", "")
+    if not by_text[text] then
+      by_text[text] = {}
+      groups[#groups + 1] = by_text[text]
+    end
+    table.insert(by_text[text], entry)
+  end
+  for i, group in ipairs(groups) do
     if i > 3 then
-      problems[#problems + 1] = problem("crash", ("… and %d more of that kind"):format(#entries - 3))
+      problems[#problems + 1] = problem(kind or "crash", ("… and %d more of that kind"):format(#groups - 3))
       break
     end
+    local crash = table.remove(group, 1)
     local lines = {}
     for line in (crash.text or ""):gmatch "[^\n]+" do
       if #lines < TEXT_LINES then
         lines[#lines + 1] = line
       end
     end
-    problems[#problems + 1] = problem(CRASH_KINDS[crash.what] or "no-init", node_name(test, crash.node) .. " " .. crash.what, lines)
+    if #group > 0 then
+      lines[#lines + 1] = ("%s more: %s"):format(format.plural(#group, "time", "times"), format.shortened(node_names(test, group), 60))
+    end
+    problems[#problems + 1] = problem(kind or CRASH_KINDS[crash.what] or "no-init", node_name(test, crash.node) .. " " .. crash.what, lines)
   end
 end
 
@@ -245,10 +279,8 @@ local function surroundings(test, facts, problems)
   if facts.started and #facts.started > 0 then
     problems[#problems + 1] = problem("no-init", "no answer to init from " .. node_names(test, facts.started))
   end
-  crashes(test, facts.crashes or {}, problems)
-  for _, failure in ipairs(test.setup_failures or {}) do
-    problems[#problems + 1] = problem("set-up", failure)
-  end
+  failures(test, facts.crashes or {}, problems)
+  failures(test, test.setup_failures or {}, problems, "set-up")
 end
 
 local function first_of(problems)
@@ -338,10 +370,12 @@ function M.explain(problems, remarks, warnings)
 end
 
 -- Reports malformed replies. The operation's outcome is then unknown, as in Maelstrom, where the client crashes.
-local function malformed_replies(malformed, test)
+local function malformed_replies(malformed, test, facts)
   local lines = {}
   for i, kind in ipairs(malformed) do
-    lines[i] = ("malformed replies: %s (%s, first to %s)"):format(
+    local position = facts.handler_position and facts.handler_position(kind.type)
+    lines[i] = ("%smalformed replies: %s (%s, first to %s)"):format(
+      position and position .. ": " or "",
       kind.text,
       format.plural(kind.count, "time", "times"),
       format.who(kind.process, test)
@@ -365,19 +399,33 @@ local function stopped_early(workload, facts)
   return { valid = "unknown", reason = reason, lines = {} }
 end
 
+-- Kinds of problems that only say that answers are missing. What the nodes have noticed is their likely cause.
+local SYMPTOMS = { ["set-up"] = true, ["no-success"] = true, ["no-answer"] = true, availability = true, ["wrong-echo"] = true }
+
+-- A node that reaches the simulator's limit of memory stops or fails requests. That says nothing about the service.
+local function excuse_full(test, full, problems)
+  local reason = "%s reached the simulator's limit of %d MiB of memory for a node"
+  local rest = { { valid = "unknown", reason = reason:format(node_name(test, full.node), full.mebibytes), lines = {} } }
+  for _, entry in ipairs(problems) do
+    rest[#rest + 1] = not SYMPTOMS[entry.kind] and entry.kind ~= "crash" and entry or nil
+  end
+  return rest
+end
+
 --- Returns the verdict on a run with its summary.
 ---@param workload vortex.Workload
 ---@param test vortex.workload.Test
 ---@param history vortex.Event[]
 ---@param malformed table[]
 ---@param facts vortex.lab.Facts
----@return { valid: vortex.Validity, kind: string?, reason: string, events: integer[]?, proof: string[]?, text: string }
+---@return { valid: vortex.Validity, kind: string?, reason: string, events: integer[]?, proof: string[]?, text: string,
+--- warning: string? }
 function M.give(workload, test, history, malformed, facts)
   local counts = run_summary.count(history)
   local result = judge(workload, test, history, facts)
   local problems, warnings = {}, muted(test, facts.refused or {})
   surroundings(test, facts, problems)
-  if result.valid ~= true then
+  if result.valid ~= true and (counts.invoked > 0 or #problems == 0) then -- after a failed start there is nothing to check
     problems[#problems + 1] = result
   end
   if not facts.cut_short then
@@ -388,7 +436,11 @@ function M.give(workload, test, history, malformed, facts)
   if facts.liveness and #facts.liveness > 0 then
     problems[#problems + 1] = liveness(test, facts.liveness, history)
   end
-  local remarks = apply_strict(test, problems, malformed_replies(malformed, test))
+  problems = facts.full and excuse_full(test, facts.full, problems) or problems
+  local refused = malformed_replies(malformed, test, facts)
+  local remarks = apply_strict(test, problems, refused)
+  local noticed, mistake = facts.mistakes:report()
+  table.move(noticed, 1, #noticed, #warnings + 1, warnings)
   table.move(result.warnings, 1, #result.warnings, #warnings + 1, warnings)
   table.move(facts.warnings or {}, 1, #(facts.warnings or {}), #warnings + 1, warnings)
   warnings = apply_strict(test, problems, warnings)
@@ -401,6 +453,9 @@ function M.give(workload, test, history, malformed, facts)
   end
 
   local worst = first_of(problems)
+  local cause = refused[1] and refused[1]:gsub(" %b()$", "") or mistake and mistake.kind ~= "global" and mistake.text
+  local warning = cause or mistake and mistake.text
+  local explained = cause and SYMPTOMS[worst.kind] and not worst.reason:find "%.lua:%d+: "
   local events = shown_by(worst, history)
   local lines = M.explain(problems, remarks, warnings)
   if test.story and facts.journal then
@@ -412,7 +467,8 @@ function M.give(workload, test, history, malformed, facts)
   return {
     valid = worst.valid,
     kind = worst.kind,
-    reason = core.escape(worst.reason),
+    reason = core.escape(worst.reason .. (explained and "; " .. cause or "")),
+    warning = warning and core.escape(warning),
     events = events,
     proof = worst.proof,
     text = format.text(lines),

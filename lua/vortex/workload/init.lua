@@ -108,7 +108,7 @@ local M = {}
 ---@field replies? table<string, vortex.ReplySchema> by request type: another reply leaves the outcome unknown; default: any
 ---@field operations? table<string, true> those of its histories, by name; default: the types of the requests
 ---@field reusable? boolean
----@field packs? "set"|"log" stores long reads of integers packed (vortex.lab.packed_reads)
+---@field packs? "set"|"log" stores long reads of integers packed (lab/packed_reads.lua)
 ---@field crashes_on_error? boolean
 ---@field idempotent? table<string, true> operations that certainly did nothing if they did not succeed: reads; default: none
 ---@field reply_timeout? number|fun(test: vortex.workload.Test): number how many seconds to wait for a reply; default: 5

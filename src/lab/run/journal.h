@@ -40,7 +40,7 @@ struct journal_event {
   uint64_t at_ns;
   uint64_t place;
   int64_t operation;
-  const char *kind; /* "node", "fault", "fault-end", "raft", or a log's level: "debug", "info", "warn", "error". Static. */
+  const char *kind; /* "node", "fault", "fault-end", "raft", "stale", or a log's level: "debug", "info", "warn", "error". Static. */
   uint32_t who;     /* number of a name: a node's, "nemesis" or "watch" */
   uint32_t text_len;
   uint64_t text; /* offset of the text: "kill", "partition one: n2 | n0 n1", or a log entry */

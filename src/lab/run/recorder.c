@@ -112,6 +112,12 @@ static void note_error(struct recorder *r, unsigned node, const char *name, stru
   if (r->node_error[node].len == 0) {
     buf_printf(&r->node_error[node], "at %.3f s: %.*s", shown_s(r), (int)text.len, text.ptr);
   }
+  buf_clear(&r->line);
+  buf_append_slice(&r->line, text);
+  buf_append_char(&r->line, '\0');
+  if (strstr(r->line.data, "not enough memory") != NULL) { /* Lua's words */
+    r->full_node = node;
+  }
   if (r->error != NULL) {
     r->error(r->arg, node);
   }
@@ -198,7 +204,7 @@ static int open_logs(struct recorder *r, struct buf *why)
 
 int recorder_open(struct recorder *r, const struct lab_config *config, struct buf *why)
 {
-  *r = (struct recorder){.config = config};
+  *r = (struct recorder){.config = config, .full_node = SIM_NO_NODE};
   r->observer = (struct sim_observer){.self = r, .message = on_message, .log = on_log, .node = on_node, .fault = on_fault};
   r->node_error = calloc(config->nodes, sizeof *r->node_error);
   if (r->node_error == NULL) {

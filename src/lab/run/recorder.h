@@ -2,7 +2,7 @@
  * messages to stderr or to the files of a folder (--keep):
  *
  *   messages.jsonl     the fates of all messages, one object per line
- *   events.jsonl       starts, kills, pauses, clock changes, faults and log entries
+ *   events.jsonl       starts, kills, pauses, clock changes, faults, stale answers of services and log entries
  *   node-logs/nK.log   the log of each node
  */
 #ifndef VORTEX_LAB_RUN_RECORDER_H
@@ -42,6 +42,7 @@ struct recorder {
   uint64_t errors;        /* log entries of level error */
   struct buf first_error; /* first error of all nodes, with name and time */
   struct buf *node_error; /* by node: its first error, with the time */
+  unsigned full_node;     /* one that has run out of memory, or SIM_NO_NODE */
   struct live_view live_view;
   struct journal *journal; /* owned; NULL = not requested */
   FILE *messages;          /* this and the following: NULL = no --keep */

@@ -1,11 +1,12 @@
 /* The facts for the verdict besides the history: counters of the network, crashes, refused lines, faults, Raft and liveness. The verdict
  * itself is reached in Lua (lua/vortex/lab/trial.lua). */
 #include <inttypes.h>
-#include <lua.h>
+#include <lauxlib.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lab/history/field.h"
+#include "lab/run/arena.h"
 #include "lab/run/trial_state.h"
 
 struct crash *run_stats_add_crash(struct trial *t, unsigned node, const char *what)
@@ -96,6 +97,38 @@ static void push_raft(lua_State *L, const struct trial *t)
   }
 }
 
+/* Lua: handler_position(type) -> "service.lua:3", or nil */
+static int l_handler_position(lua_State *L)
+{
+  const struct trial *t = lua_touserdata(L, lua_upvalueindex(1));
+  const char *position = NULL;
+  struct slice type;
+  type.ptr = luaL_checklstring(L, 1, &type.len);
+  for (unsigned i = 0; i < t->config->nodes && position == NULL; i++) {
+    const struct script *script = lua_nodes_script(t->nodes, i);
+    position = script != NULL ? script_handler_position(script, type) : NULL;
+  }
+  lua_pushstring(L, position);
+  return 1;
+}
+
+/* Sets the facts about errors of the script. */
+static void set_errors(lua_State *L, struct trial *t)
+{
+  field_set_integer(L, "errors_logged", t->recorder.errors);
+  if (t->recorder.errors > 0) {
+    field_set_text(L, "first_error", buf_slice(&t->recorder.first_error));
+  }
+  if (t->recorder.full_node != SIM_NO_NODE) {
+    push_named(L, t, t->recorder.full_node);
+    field_set_integer(L, "mebibytes", ARENA_BYTES >> 20);
+    lua_setfield(L, -2, "full");
+  }
+  lua_pushlightuserdata(L, t);
+  lua_pushcclosure(L, l_handler_position, 1);
+  lua_setfield(L, -2, "handler_position");
+}
+
 void run_stats_push(void *lua, void *arg)
 {
   lua_State *L = lua;
@@ -111,10 +144,7 @@ void run_stats_push(void *lua, void *arg)
   field_set_integer(L, "gone", stats->gone);
   field_set_integer(L, "duplicated", stats->duplicated);
   field_set_integer(L, "virtual_ns", sim_now(t->sim) - t->start_ns);
-  field_set_integer(L, "errors_logged", t->recorder.errors);
-  if (t->recorder.errors > 0) {
-    field_set_text(L, "first_error", buf_slice(&t->recorder.first_error));
-  }
+  set_errors(L, t);
   snprintf(trace, sizeof trace, "%016" PRIx64, sim_trace(t->sim));
   field_set_text(L, "trace", slice_of(trace, strlen(trace)));
   if (t->recorder.journal != NULL) {

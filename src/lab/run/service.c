@@ -52,6 +52,8 @@ enum which {
   SERVICES,
 };
 
+const char *const services_names[] = {"lin-kv", "seq-kv", "lww-kv", "lin-tso", NULL};
+
 struct services {
   struct sim *sim;
   struct services_config config;
@@ -367,7 +369,6 @@ static void receive_tso(void *self, struct slice line, const struct json_envelop
 
 struct services *services_new(struct sim *sim, const struct services_config *config)
 {
-  static const char *const names[SERVICES] = {"lin-kv", "seq-kv", "lww-kv", "lin-tso"};
   struct services *all = calloc(1, sizeof *all);
   if (all == NULL) {
     abort();
@@ -381,7 +382,7 @@ struct services *services_new(struct sim *sim, const struct services_config *con
     s->endpoint.kind = SIM_SERVICE;
     s->endpoint.self = s;
     s->endpoint.receive = i == LIN_TSO ? receive_tso : receive_kv;
-    snprintf(s->endpoint.name, sizeof s->endpoint.name, "%s", names[i]);
+    snprintf(s->endpoint.name, sizeof s->endpoint.name, "%s", services_names[i]);
     for (int j = 0; j < LWW_REPLICAS; j++) {
       s->stores[j].window = i == SEQ_KV ? window : 1;
     }

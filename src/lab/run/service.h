@@ -32,6 +32,9 @@ struct services_config {
 
 struct services;
 
+/* The names of the services, and NULL. */
+extern const char *const services_names[];
+
 /* Adds the services to the network. Returns owned; must be freed before sim. */
 struct services *services_new(struct sim *sim, const struct services_config *config);
 void services_free(struct services *s);

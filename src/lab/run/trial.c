@@ -447,6 +447,18 @@ static void on_fault(void *arg, bool begins, const char *what)
   workload_nemesis(t->workload, begins, what);
 }
 
+static void on_mistake(void *arg, unsigned node, const struct script_mistake *mistake)
+{
+  struct trial *t = arg;
+  workload_mistake(t->workload, node, t->phase == PHASE_START ? 0 : hook_now(t), mistake);
+}
+
+static void on_stale(void *arg, const char *service, struct slice text)
+{
+  struct trial *t = arg;
+  recorder_event(&t->recorder, "stale", service, text);
+}
+
 static void open_sim(struct trial *t)
 {
   const struct lab_config *c = t->config;
@@ -479,7 +491,8 @@ static void open_world(struct trial *t)
   t->schedule = c->scenario != NULL ? operation_schedule_new(c->scenario) : NULL;
   t->start_ns = sim_now(t->sim);
   recorder_attach(&t->recorder, t->sim);
-  t->services = services_new(t->sim, &(struct services_config){.seq_window = c->seq_window, .lww_merge_ns = c->lww_merge_ns});
+  t->services = services_new(
+      t->sim, &(struct services_config){.seq_window = c->seq_window, .lww_merge_ns = c->lww_merge_ns, .stale = on_stale, .arg = t});
   t->monitor = safety_monitor_new(t->sim, c->nodes, on_violation, t);
   t->assertions = assertions_new(t->sim, on_false_assertion, t);
   t->nodes = lua_nodes_new(t->sim, c, t->cache, t->monitor, t->assertions);
@@ -504,6 +517,7 @@ static void open_workload(struct trial *t)
   t->recorder.fault = on_fault;
   t->recorder.error = on_error;
   t->recorder.arg = t;
+  lua_nodes_on_mistake(t->nodes, on_mistake, t);
   free(names);
 }
 
@@ -615,6 +629,7 @@ void lab_result_free(struct lab_result *result)
 {
   buf_free(&result->text);
   buf_free(&result->reason);
+  buf_free(&result->warning);
   buf_free(&result->kind);
   buf_free(&result->coverage);
   buf_free(&result->scenario);

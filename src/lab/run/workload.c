@@ -419,6 +419,20 @@ void workload_nemesis(struct workload *w, bool begins, const char *what)
   lua_settop(w->L, 0);
 }
 
+void workload_mistake(struct workload *w, unsigned node, uint64_t at_ns, const struct script_mistake *m)
+{
+  static const char *const kinds[] = {
+      [SCRIPT_UNANSWERED] = "unanswered", [SCRIPT_RAISED] = "raised",         [SCRIPT_CALL_FAILED] = "failed",
+      [SCRIPT_GLOBAL] = "global",         [SCRIPT_UNSENDABLE] = "unsendable",
+  };
+  lua_pushinteger(w->L, (lua_Integer)node);
+  lua_pushinteger(w->L, (lua_Integer)at_ns);
+  push_string(w, kinds[m->kind]);
+  push_string(w, m->where);
+  push_string(w, m->text);
+  call(w, "mistake", 5, 0, false);
+}
+
 /* Calls trial.<name>(client, nth), and returns the result as a boolean. */
 static bool turn(struct workload *w, const char *name, unsigned client, uint64_t nth)
 {
@@ -514,6 +528,7 @@ void workload_verdict(struct workload *w, void (*facts)(void *L, void *arg), voi
     lua_pop(L, 1);
     append_field(L, "text", &result->text);
     append_field(L, "reason", &result->reason);
+    append_field(L, "warning", &result->warning);
     append_field(L, "kind", &result->kind);
   }
   lua_settop(L, 0);

@@ -17,6 +17,7 @@
 
 struct lab_pictures;
 struct script_cache;
+struct script_mistake;
 struct workload;
 
 /* Functions of the run that the workload calls. */
@@ -52,6 +53,9 @@ void workload_setup_done(struct workload *w, unsigned index, const struct slice 
 
 /* Adds the beginning or end of a fault to the history. `what` is that of sim_observer.fault. */
 void workload_nemesis(struct workload *w, bool begins, const char *what);
+
+/* Passes on a mistake that a node has noticed in its script, at this time of the history. */
+void workload_mistake(struct workload *w, unsigned node, uint64_t at_ns, const struct script_mistake *m);
 
 /* Begins the client's operation number `nth`. Returns true if it has sent a request (hooks.request) and waits for the reply. */
 bool workload_next(struct workload *w, unsigned client, uint64_t nth);

@@ -309,7 +309,7 @@ static void last_done(void *arg, const struct lab_task *task, const struct lab_o
   (void)task;
   struct lab_result *r = &l->out->result;
   *r = o->result;
-  r->text = r->reason = r->kind = r->coverage = r->scenario = (struct buf){0}; /* the pool frees these: copy them */
+  r->text = r->reason = r->warning = r->kind = r->coverage = r->scenario = (struct buf){0}; /* the pool frees these: copy them */
   buf_append_slice(&r->text, buf_slice(&o->result.text));
   buf_append_slice(&r->reason, buf_slice(&o->result.reason));
   buf_append_slice(&r->kind, buf_slice(&o->result.kind));

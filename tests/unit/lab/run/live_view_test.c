@@ -140,7 +140,7 @@ TEST(test_nodes_that_there_are_not)
   struct live_view v;
   assert_int_equal(live_view_open(&v, &config, &why), -1);
   buf_append_char(&why, '\0');
-  assert_string_equal(why.data, "--node: there is no node n0; there are n1 to n3");
+  assert_string_equal(why.data, "--node: there is no node n0; there are n1 to n3 (or NODE:raft, all, lin-kv, seq-kv, lww-kv, lin-tso)");
   buf_free(&why);
   config.view = NULL;
   assert_int_equal(live_view_open(&v, &config, &why), 0);
