@@ -18,8 +18,6 @@
 #include "script/script.h"
 
 #define SEGMENT_BYTES (4u << 20) /* log segments under Maelstrom: all nodes share one machine's temporary directory */
-/* After this idle time, the log marks its last flush as durable. Without the mark, later damage to it would look like a torn write. */
-#define MARKER_IDLE_NS (5 * NODE_MS_NS)
 
 int luaopen_cjson_safe(lua_State *L); /* exported by lua-cjson, missing in its header */
 
@@ -129,10 +127,8 @@ int app_run(const struct options *o, struct cluster_config *cluster)
   config.line_max_bytes = o->line_max_bytes;
   config.late_reply_ns = o->late_reply_ns;
   config.segment_bytes = cluster == NULL ? SEGMENT_BYTES : CLUSTER_SEGMENT_BYTES;
-  /* In a real cluster, many lines arrive in one loop iteration: the node handles them together, and the disk gets one flush for all. */
-  config.batches_input = cluster != NULL;
   config.skips = o->skips;
-  config.marker_idle_ns = cluster == NULL ? 0 : MARKER_IDLE_NS;
+  config.marker_idle_ns = cluster == NULL ? 0 : NODE_MARKER_IDLE_NS;
   config.hold_ns = cluster == NULL ? config.hold_ns : 0; /* a real cluster tolerates messages to members that have not started */
   struct node_behavior behavior = script_behavior(script);
   struct node *node = node_new(&config, &env, &behavior);

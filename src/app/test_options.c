@@ -93,7 +93,7 @@ static bool parse_view(const struct option_row *row, const char *text, void *fie
 
 static bool parse_merge(const struct option_row *row, const char *text, void *field)
 {
-  *(uint64_t *)field = UINT64_MAX;
+  *(uint64_t *)field = LAB_LWW_NEVER;
   return strcmp(text, "never") == 0 || option_positive_seconds(row, text, field);
 }
 
