@@ -40,6 +40,12 @@ function First.test_a_quiet_run_names_a_command_that_finds_the_mistake()
   suite.assert_no_words(test(0, "--nemesis", "slow", scratch.script(ECHO)).text, "harder")
 end
 
+function First.test_a_warning_stands_beside_valid()
+  local script = scratch.script(ECHO:gsub("return", "last = msg return"))
+  suite.assert_words(test(0, script).text, "\nVALID: but with a warning: ", "last")
+  suite.assert_words(test(0, "--seeds", "2-4", script).text, "\nwarning: ", "last", "(seed 2; 3 of 3 runs have warnings)\nVALID")
+end
+
 function First.test_seed_and_seeds_name_each_other()
   local script = scratch.script(ECHO)
   suite.assert_words(test(0, "--seed", "6", script).lines[2], "defaults", "--seeds 6-6")

@@ -299,6 +299,7 @@ static void finish_run(struct campaign *s, uint64_t seed, const struct lab_outco
   sum->virtual_ns += r->virtual_ns;
   sum->messages += r->messages;
   lab_summary_coverage(sum, buf_slice(&r->coverage));
+  lab_summary_warning(sum, seed, buf_slice(&r->warning));
   if (r->verdict != LAB_VALID) {
     print_finding(s, seed, false, lab_verdict_name(r->verdict), buf_slice(&r->reason));
   }

@@ -61,7 +61,7 @@ static struct slice telling_line(struct slice text)
 static void write_end(const struct lab_outcome *o, struct buf *out)
 {
   if (o->kind == LAB_STUCK) {
-    buf_append_str(out, "the run took too long by the clock and was killed");
+    buf_append_str(out, "the run reached the limit of 120 s of processor time: lower --time-limit or --rate");
   } else if (o->status == LAB_EXIT_ENDLESS) {
     buf_append_str(out, "a node ran away: for ten seconds of processor time it was in one turn, where its instructions are not counted (a "
                         "finaliser, or a function of C such as string.find)");
@@ -228,6 +228,9 @@ void lab_report_body(const struct lab_campaign *c, const struct lab_result *r, u
   if (r->reason.len > 0) {
     buf_append_str(out, ": ");
     buf_append_slice(out, buf_slice(&r->reason));
+  } else if (r->warning.len > 0) {
+    buf_append_str(out, ": but with a warning: ");
+    buf_append_slice(out, buf_slice(&r->warning));
   } else if (r->verdict == LAB_VALID) {
     write_advice(c, out);
   }

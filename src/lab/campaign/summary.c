@@ -45,6 +45,15 @@ void lab_summary_coverage(struct lab_summary *s, struct slice sights)
   }
 }
 
+void lab_summary_warning(struct lab_summary *s, uint64_t seed, struct slice warning)
+{
+  if (warning.len > 0 && (s->warned++ == 0 || seed < s->warning_seed)) {
+    s->warning_seed = seed;
+    buf_clear(&s->warning);
+    buf_append_slice(&s->warning, warning);
+  }
+}
+
 uint64_t lab_summary_failures(const struct lab_summary *s)
 {
   return s->verdicts[LAB_INVALID] + s->diverged;
@@ -184,6 +193,10 @@ void lab_summary_write(const struct lab_summary *s, const struct lab_campaign *c
     write_speed(s, out);
   }
   write_coverage(s, out);
+  if (s->warned > 0) {
+    buf_printf(out, "warning: %.*s (seed %" PRIu64 "; %" PRIu64 " of %" PRIu64 " runs have warnings)\n", (int)s->warning.len,
+               s->warning.data, s->warning_seed, s->warned, s->runs);
+  }
   if (s->interrupted) {
     buf_append_str(out, "Interrupted: this is what was found so far.\n");
   }
@@ -201,5 +214,6 @@ void lab_summary_free(struct lab_summary *s)
     free(s->findings[i].text);
   }
   buf_free(&s->shortest_failure);
+  buf_free(&s->warning);
   dict_free(&s->coverage);
 }

@@ -24,6 +24,10 @@ struct lab_summary {
   struct lab_finding findings[LAB_FINDINGS_SHOWN]; /* those with the lowest seeds, in ascending order */
   uint64_t finding_count;                          /* runs that are not valid, and nondeterministic seeds */
 
+  /* Runs with a warning about the script (lab_result.warning), and that of the lowest seed. */
+  uint64_t warned, warning_seed;
+  struct buf warning;
+
   /* The failing run with the least virtual time, and its report. */
   bool has_shortest;
   uint64_t shortest_seed, shortest_ns;
@@ -35,6 +39,9 @@ void lab_summary_add(struct lab_summary *s, uint64_t seed, bool twice, const cha
 
 /* Adds the "sometimes" assertions of a run (lab_result.coverage). */
 void lab_summary_coverage(struct lab_summary *s, struct slice sights);
+
+/* Adds the warning of a run; empty = none. */
+void lab_summary_warning(struct lab_summary *s, uint64_t seed, struct slice warning);
 
 /* Number of failures: invalid runs and nondeterministic seeds. */
 uint64_t lab_summary_failures(const struct lab_summary *s);
