@@ -63,6 +63,8 @@ struct node_config {
   bool batches_input;             /* has no effect */
   size_t segment_bytes;           /* of the durable log. 0 = 64 MiB */
   size_t block_bytes;             /* block size of the log: the unit that the disk writes completely or not at all. 0 = 4 KiB */
+  uint64_t snapshot_bytes;        /* for groups that set none (replica/group.h). 0 = 4 MiB */
+  uint64_t tail_entries;          /* likewise. 0 = the default of the core */
   uint64_t marker_idle_ns;        /* idle time after which the log confirms its last flush (wal_append_marker). 0 = never */
   const struct node_skips *skips; /* entries to skip (`serve --skip`): equal on all members, at each start, until no log has them. NULL =
                                      not supported. Borrowed. */

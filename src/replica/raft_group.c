@@ -156,7 +156,7 @@ static bool fits_name(struct slice name)
   return name.len > 0 && name.len <= NODE_GROUP_NAME_MAX_BYTES;
 }
 
-static void set_defaults(struct node_group_config *config)
+static void set_defaults(struct node_group_config *config, const struct node_config *node)
 {
   config->name = slice_of("", 0);
   config->voters = NULL;
@@ -168,7 +168,10 @@ static void set_defaults(struct node_group_config *config)
     config->heartbeat_ns = 100 * NODE_MS_NS;
   }
   if (config->snapshot_bytes == 0) {
-    config->snapshot_bytes = 4u << 20;
+    config->snapshot_bytes = node->snapshot_bytes > 0 ? node->snapshot_bytes : 4u << 20;
+  }
+  if (config->tail_entries == 0) {
+    config->tail_entries = node->tail_entries;
   }
   if (config->snapshot_max_bytes == 0 || config->snapshot_max_bytes > NODE_SNAPSHOT_MAX_BYTES) {
     config->snapshot_max_bytes = NODE_SNAPSHOT_MAX_BYTES;
@@ -183,7 +186,7 @@ struct node_group *node_group_open(struct node *n, const struct node_group_confi
   struct raft_configuration first;
   bool all_members;
   assert(!gs->node->applying);
-  set_defaults(&mine);
+  set_defaults(&mine, &n->config);
   *error = ERROR_MALFORMED;
   if (!fits_name(name) || groups_find(gs, name) != NULL || mine.heartbeat_ns >= (mine.election_timeout_ns + 1) / 2 ||
       !bootstrap_read(gs, config, &first, &all_members)) {

@@ -402,7 +402,14 @@ struct sim_traits sim_traits_draw(const struct sim *sim)
 {
   uint64_t bits = sim_random_of(sim, CAUSE_TRAITS, 0, 0);
   bits = bits >> 62 == 0 ? UINT64_MAX : bits;
-  return (struct sim_traits){.child = bits & 1, .marker = bits & 2, .writes_through = bits & 4, .checks = bits & 8, .notes_use = bits & 16};
+  return (struct sim_traits){
+      .child = bits & 1,
+      .marker = bits & 2,
+      .writes_through = bits & 4,
+      .checks = bits & 8,
+      .notes_use = bits & 16,
+      .snapshots = bits & 32,
+  };
 }
 
 void sim_node_set_traits(struct sim_node *sn, struct sim_traits traits)

@@ -31,6 +31,7 @@ void sim_node_free(struct sim_node *sn);
 struct sim_traits {
   bool child;          /* node_env.run_in_child, without a fork: the work is done at once, and its result comes later or is lost */
   bool marker;         /* for the factory: node_config.marker_idle_ns */
+  bool snapshots;      /* for the factory: snapshots as after a long life, which no run has */
   bool writes_through; /* these three: sim_disk_config */
   bool checks;
   bool notes_use;

@@ -12,6 +12,8 @@
 
 #define THRIFTY_NODES   256          /* from this cluster size on, arenas return memory after each collection, at the cost of time */
 #define SEGMENT_BYTES   (256u << 10) /* small, so that a run fills several log segments and tests the change between them */
+#define SNAPSHOT_BYTES  (8u << 10)   /* about a hundred commands */
+#define TAIL_ENTRIES    16           /* few, so that a node that was away needs the leader's snapshot */
 #define CAUSE_HASH_SEED UINT64_C(0x68617368)
 
 struct lua_node {
@@ -104,7 +106,10 @@ static struct node *start(void *self, struct sim_node *sn, unsigned index, unsig
   node_config.late_reply_ns = c->late_reply_ns;
   node_config.segment_bytes = SEGMENT_BYTES;
   node_config.block_bytes = SIM_SECTOR_BYTES;
-  node_config.marker_idle_ns = sim_traits_draw(all->sim).marker ? NODE_MARKER_IDLE_NS : 0;
+  struct sim_traits traits = sim_traits_draw(all->sim);
+  node_config.snapshot_bytes = traits.snapshots ? SNAPSHOT_BYTES : 0;
+  node_config.tail_entries = traits.snapshots ? TAIL_ENTRIES : 0;
+  node_config.marker_idle_ns = traits.marker ? NODE_MARKER_IDLE_NS : 0;
   node_config.observer = safety_monitor_hooks(all->monitor);
   struct node_behavior behavior = script_behavior(m->script);
   m->node = node_new(&node_config, env, &behavior);

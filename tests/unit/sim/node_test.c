@@ -390,14 +390,14 @@ TEST(test_a_node_that_stops_itself_has_exited)
 
 TEST(test_every_combination_of_traits_is_drawn)
 {
-  uint32_t seen = 0;
-  for (uint64_t seed = 0; seed < 500; seed++) {
+  uint64_t seen = 0;
+  for (uint64_t seed = 0; seed < 2000; seed++) {
     struct sim *sim = sim_new(&(struct sim_config){.seed = seed, .nodes = 1});
     struct sim_traits t = sim_traits_draw(sim);
-    seen |= 1u << (t.child + 2 * t.marker + 4 * t.writes_through + 8 * t.checks + 16 * t.notes_use);
+    seen |= UINT64_C(1) << (t.child + 2 * t.marker + 4 * t.writes_through + 8 * t.checks + 16 * t.notes_use + 32 * t.snapshots);
     sim_free(sim);
   }
-  assert_int_equal(seen, UINT32_MAX);
+  assert_int_equal(seen, UINT64_MAX);
 }
 
 struct work {
