@@ -60,7 +60,6 @@ struct node_config {
   uint64_t hold_ns;       /* maximum time that originated lines are held after init; 0 = not at all. Default 1 s. */
 
   /* Raft */
-  bool batches_input;             /* has no effect */
   size_t segment_bytes;           /* of the durable log. 0 = 64 MiB */
   size_t block_bytes;             /* block size of the log: the unit that the disk writes completely or not at all. 0 = 4 KiB */
   uint64_t snapshot_bytes;        /* for groups that set none (replica/group.h). 0 = 4 MiB */
