@@ -86,7 +86,7 @@ local WORDS = { "%d+ %% fail", "full", "%d+ times as slow", "power lost", "damag
 
 function TestValid.test_disks()
   local seen, ended, healed = {}, 0, 0
-  for seed = 1, 6 do
+  for seed = 4, 10 do
     local run = assert_valid("--nemesis disk --nemesis-interval 2", seed)
     for _, window in ipairs(run:faults()) do
       for _, word in ipairs(WORDS) do

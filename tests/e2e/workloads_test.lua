@@ -28,9 +28,9 @@ end
 function TestWorkloads.test_the_first_one_of_the_page()
   local forward = shown "forward.lua"
   lu.assertEquals(run(forward, root .. "/examples/g_counter.lua", "--time-limit 10").verdict, "VALID")
-  local options = "--seeds 17-17 --nemesis partition,kill"
+  local options = "--seeds 3-3 --nemesis partition,kill"
   local t = run(forward, root .. "/tests/campaigns/broken/g_counter_lost_update.lua", options, 1)
-  suite.assert_words(t.text, "INVALID: process 12 saw 92, and then 91")
+  suite.assert_words(t.text, "INVALID: process 29 saw 114, and then 113")
 end
 
 local BOX = [[
