@@ -12,12 +12,11 @@
 bool app_read_file(const char *path, size_t max, struct buf *out)
 {
   FILE *file = fopen(path, "rb");
-  size_t n = 1;
   if (file == NULL) {
     return false;
   }
-  while (n > 0 && out->len <= max) {
-    n = fread(buf_reserve(out, READ_CHUNK_BYTES), 1, READ_CHUNK_BYTES, file);
+  while (!feof(file) && !ferror(file) && out->len <= max) {
+    size_t n = fread(buf_reserve(out, READ_CHUNK_BYTES), 1, READ_CHUNK_BYTES, file);
     out->len += n;
   }
   int error = ferror(file) ? errno : 0;
