@@ -1,11 +1,11 @@
 cmake_minimum_required(VERSION 3.21)
 project(vortex-lua VERSION 0.1.0 DESCRIPTION "A distributed node in C, scripted in Lua" LANGUAGES C)
 
-if(CMAKE_SOURCE_DIR STREQUAL CMAKE_BINARY_DIR)
+if(PROJECT_SOURCE_DIR STREQUAL PROJECT_BINARY_DIR)
   message(FATAL_ERROR "Build in a folder of its own: cmake --preset release")
 endif()
 
-list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/scripts/cmake)
+list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/scripts/cmake)
 include(VortexOptions)
 include(VortexDependencies)
 include(VortexModule)
@@ -19,7 +19,7 @@ vortex_module(wal PURE base)
 vortex_module(node base json)
 vortex_module(replica node raft wal json base)
 vortex_module(script replica node json base vortex::lua)
-vortex_embed_library(script ${CMAKE_SOURCE_DIR}/lua)
+vortex_embed_library(script ${PROJECT_SOURCE_DIR}/lua)
 # The clock that Lua takes hash seeds from can be frozen (src/script/fake_clock.c): every call of time() and clock() in an executable goes there.
 if(CMAKE_SYSTEM_NAME STREQUAL Linux)
   target_compile_definitions(vortex_script PRIVATE VORTEX_WRAPS_CLOCK)
@@ -38,7 +38,7 @@ vortex_module(lab/shrink lab/pool lab/run lab/scenario lab/checkers lab/history 
 vortex_module(lab/campaign lab/shrink lab/pool lab/run lab/scenario lab/checkers lab/history json base)
 add_library(vortex_lab INTERFACE)
 target_link_libraries(vortex_lab INTERFACE vortex_lab_campaign)
-vortex_embed_page(lab_run ${CMAKE_SOURCE_DIR}/src/lab/page)
+vortex_embed_page(lab_run ${PROJECT_SOURCE_DIR}/src/lab/page)
 # Functions of C lie at the same addresses in every process: Lua tables may have them as keys.
 if(CMAKE_SYSTEM_NAME STREQUAL Linux)
   target_link_options(vortex_lab_run INTERFACE -no-pie)
@@ -46,9 +46,15 @@ endif()
 
 add_subdirectory(src/app)
 
-include(CTest)
-if(BUILD_TESTING)
-  add_subdirectory(tests)
+if(VORTEX_INSTALL)
+  include(VortexInstall)
 endif()
 
-include(VortexInstall)
+# A project that builds this one as its part (FetchContent) has its own packages and tests.
+if(PROJECT_IS_TOP_LEVEL)
+  include(VortexDebian)
+  include(CTest)
+  if(BUILD_TESTING)
+    add_subdirectory(tests)
+  endif()
+endif()

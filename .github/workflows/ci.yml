@@ -13,33 +13,35 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # The environment that scripts/setup knows, as on a developer's machine.
+  # The same commands as on a developer's machine.
   linux:
-    name: ${{ matrix.name }}
+    name: Debian ${{ matrix.debian }}
     runs-on: ubuntu-latest
-    # Sanitizers use personality(2) and ptrace, which the container's default profile refuses.
+    # Sanitizers use personality(2) and ptrace, and tests make namespaces: a container's default profile refuses these.
     container:
-      image: debian:12
-      options: --security-opt seccomp=unconfined
-    timeout-minutes: 30
+      image: debian:${{ matrix.debian }}
+      options: --privileged --init --shm-size 4g
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { name: gcc, preset: release, select: "-LE lint" }
-          - { name: clang, preset: release, select: "-LE 'lint|browser'", configure: "-DCMAKE_C_COMPILER=clang" }
-          - { name: asan, preset: asan, select: "-LE 'lint|browser'" }
-          - { name: tsan, preset: tsan, select: "-R '^(host|e2e)[.]'", wrap: "setarch -R" }
-          - { name: lint, preset: dev, select: "-L lint" }
-    env:
-      CI: "true"
+        debian: [12, 13]
     steps:
+      - name: git, without which the checkout is no clone
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends git ca-certificates
+          git config --global --add safe.directory '*'
       - uses: actions/checkout@v4
-      - run: scripts/setup build test lint browser
-      - run: cmake --preset ${{ matrix.preset }} ${{ matrix.configure }}
-      - run: cmake --build --preset ${{ matrix.preset }}
-      - run: >-
-          ${{ matrix.wrap }} ctest --preset ${{ matrix.preset }} --no-tests=error ${{ matrix.select }}
+        with:
+          fetch-depth: 0 # the upgrade tests build the first version
+      - run: scripts/check
+      - run: scripts/demo
+      - name: clang, without sanitizers
+        run: |
+          cmake --preset release -B build/clang -DCMAKE_C_COMPILER=clang
+          cmake --build build/clang
+          ctest --test-dir build/clang -j 4 --output-on-failure --no-tests=error -LE 'lint|browser|install|mutants'
 
   # Homebrew has Lua and libuv; static lua-cjson and luv are built here from LuaRocks' sources, as no package holds them.
   #
@@ -73,7 +75,8 @@ jobs:
       - name: build
         run: |
           lua=$(brew --prefix lua@5.4)
-          export PKG_CONFIG_PATH="$lua/lib/pkgconfig:$(brew --prefix libuv)/lib/pkgconfig"
+          uv=$(brew --prefix libuv)
+          export PKG_CONFIG_PATH="$lua/lib/pkgconfig:$uv/lib/pkgconfig"
           cmake --preset release \
             -DVORTEX_LUA_LIBRARY="$lua/lib/liblua.a" \
             -DVORTEX_CJSON_LIBRARY="$RUNNER_TEMP/static/liblua5.4-cjson.a" \

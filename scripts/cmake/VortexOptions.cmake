@@ -3,9 +3,10 @@ include_guard()
 
 option(VORTEX_WERROR "Treat warnings as errors" OFF)
 option(VORTEX_FUZZ "Build the libFuzzer targets (clang only)" OFF)
+option(VORTEX_INSTALL "Make the rules for cmake --install" ${PROJECT_IS_TOP_LEVEL})
 set(VORTEX_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined")
 
-if(NOT CMAKE_BUILD_TYPE)
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "Build type" FORCE)
 endif()
 
@@ -21,7 +22,7 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 
 add_library(vortex_options INTERFACE)
 add_library(vortex::options ALIAS vortex_options)
-target_include_directories(vortex_options INTERFACE ${CMAKE_SOURCE_DIR}/src)
+target_include_directories(vortex_options INTERFACE ${PROJECT_SOURCE_DIR}/src)
 target_compile_definitions(vortex_options INTERFACE _GNU_SOURCE)
 target_compile_options(vortex_options INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition -Wpointer-arith -Wwrite-strings

@@ -62,16 +62,6 @@ struct tls {
 #undef X
 };
 
-/* Name of each function, and where its pointer is in struct tls. */
-static const struct {
-  const char *name;
-  size_t offset;
-} functions[] = {
-#define X(name) {#name, offsetof(struct tls, name)},
-    FUNCTIONS(X)
-#undef X
-};
-
 struct tls_link {
   struct tls *tls;
   SSL *ssl;
@@ -82,6 +72,30 @@ struct tls_link {
 };
 
 /* ---- configuration ---- */
+
+#ifdef VORTEX_STATIC /* the library is linked in */
+static bool load(struct tls *t, struct buf *why)
+{
+#define X(name) t->name = name;
+  FUNCTIONS(X)
+#undef X
+  /* The machine's openssl.cnf is for another OpenSSL, and may name modules. */
+  if (OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, NULL) != 1) {
+    buf_append_str(why, "OpenSSL cannot start");
+    return false;
+  }
+  return true;
+}
+#else
+/* Name of each function, and where its pointer is in struct tls. */
+static const struct {
+  const char *name;
+  size_t offset;
+} functions[] = {
+#define X(name) {#name, offsetof(struct tls, name)},
+    FUNCTIONS(X)
+#undef X
+};
 
 static bool load(struct tls *t, struct buf *why)
 {
@@ -103,6 +117,7 @@ static bool load(struct tls *t, struct buf *why)
   }
   return true;
 }
+#endif
 
 static const char *reason(const struct tls *t)
 {

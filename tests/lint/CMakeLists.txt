@@ -17,7 +17,7 @@ else()
   vortex_lint(tidy sh -c "echo 'lua5.4 is not installed (scripts/setup lint): skipped'; exit 77")
 endif()
 
-foreach(tool clang-format clang-tidy luacheck)
+foreach(tool clang-format clang-tidy luacheck shellcheck)
   vortex_lint(${tool} sh ${CMAKE_CURRENT_SOURCE_DIR}/tool.sh ${tool} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 endforeach()
 # It keeps every core busy for a minute or two.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs a lint tool over the checkout: tool.sh clang-format|clang-tidy|luacheck ROOT BUILD
+# Runs a lint tool over the checkout: tool.sh clang-format|clang-tidy|luacheck|shellcheck ROOT BUILD
 # BUILD is the build folder, for its compile_commands.json. Exit status 77, which ctest shows as skipped, if the tool is not installed.
 set -eu
 lint=$1
@@ -15,16 +15,16 @@ need() {
 
 case $lint in
   clang-format)
-    need clang-format
-    find src tests -name '*.[ch]' -print0 | xargs -0 clang-format --dry-run -Werror || {
-      echo "Format the files above: clang-format -i FILE"
+    need clang-format-19 # versions differ in their blanks; Debian 12 and 13 both have this one
+    find src tests -name '*.[ch]' -print0 | xargs -0 clang-format-19 --dry-run -Werror || {
+      echo "Format the files above: clang-format-19 -i FILE"
       exit 1
     }
     ;;
   luacheck)
     need luacheck
     folders=
-    for folder in lua examples tests; do
+    for folder in lua examples scripts tests; do
       # luacheck takes a folder without Lua files for an error.
       if [ -n "$(find "$folder" -name '*.lua' 2>/dev/null | head -n 1)" ]; then
         folders="$folders $folder"
@@ -32,6 +32,10 @@ case $lint in
     done
     # shellcheck disable=SC2086 # a list
     luacheck --quiet --no-color $folders
+    ;;
+  shellcheck)
+    need shellcheck
+    grep -rlZE '^#!/bin/(ba)?sh' .ci scripts tests/install tests/lint | xargs -0 shellcheck --external-sources
     ;;
   clang-tidy)
     need clang-tidy
