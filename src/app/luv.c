@@ -3,6 +3,7 @@
 #include "app/luv.h"
 
 #include <lauxlib.h>
+#include <luv/lhandle.h>
 #include <luv/luv.h>
 
 #include "script/script.h"
@@ -66,6 +67,28 @@ static void follow_signals(lua_State *L, const char *const *names)
   }
 }
 
+/* Lua: the finalizer of a handle; luv's own is the upvalue. At its end the host closes the handles that are left, without luv's callback.
+ * luv 1.48 would wait for that callback, and never free them. */
+static int finalize_handle(lua_State *L)
+{
+  uv_handle_t *handle = *(uv_handle_t **)lua_touserdata(L, 1);
+  if (handle != NULL && uv_is_closing(handle) && handle->close_cb == NULL) {
+    ((luv_handle_t *)handle->data)->ref = LUA_NOREF;
+  }
+  return lua_tocfunction(L, lua_upvalueindex(1))(L);
+}
+
+static void wrap_finalizers(lua_State *L)
+{
+  lua_getfield(L, LUA_REGISTRYINDEX, "uv_handle"); /* its keys are the metatables of all kinds of handle */
+  for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
+    lua_getfield(L, -2, "__gc");
+    lua_pushcclosure(L, finalize_handle, 1);
+    lua_setfield(L, -3, "__gc");
+  }
+  lua_pop(L, 1);
+}
+
 /* Lua: the loader. Upvalue: the host. */
 static int open_luv(lua_State *L)
 {
@@ -77,6 +100,7 @@ static int open_luv(lua_State *L)
   luv_set_loop(main, host_loop(host));
   luv_set_callback(main, protected_call);
   luaopen_luv(L);
+  wrap_finalizers(L);
   for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
     lua_pushstring(L, names[i]);
     lua_pushcclosure(L, refused, 1);
