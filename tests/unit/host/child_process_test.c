@@ -162,12 +162,13 @@ TEST_IN(set_up, tear_down, test_memory_is_writable_again)
 {
   struct world *w = *state;
   char *pieces[PIECES];
+  char *heap_end = sbrk(0);
   for (int i = 0; i < PIECES; i++) {
     pieces[i] = malloc(PIECE_BYTES);
     assert_non_null(pieces[i]);
     memset(pieces[i], 1, PIECE_BYTES);
   }
-  bool usual = pieces[PIECES - 1] < (char *)sbrk(0); /* not with a sanitizer's allocator */
+  bool usual = heap_end < pieces[PIECES - 1] && pieces[PIECES - 1] < (char *)sbrk(0); /* not with a sanitizer's allocator */
   run(w, make_much);
   struct rusage before;
   struct rusage after;

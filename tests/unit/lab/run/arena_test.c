@@ -292,8 +292,7 @@ TEST(test_lua_without_memory_raises)
 
 static void note_place(void *arg)
 {
-  char here;
-  *(uintptr_t *)arg = (uintptr_t)&here;
+  *(uintptr_t *)arg = (uintptr_t)__builtin_frame_address(0); /* AddressSanitizer may keep a local variable off the stack */
 }
 
 TEST(test_the_stack_lies_where_it_lay)
