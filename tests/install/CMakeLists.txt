@@ -20,6 +20,7 @@ endforeach()
 vortex_install_test(completion ${PROJECT_BINARY_DIR})
 if(EXISTS ${PROJECT_SOURCE_DIR}/.git) # these three take the last commit
   vortex_install_test(luarocks)
+  set_tests_properties(install.luarocks PROPERTIES ENVIRONMENT CMAKE_BUILD_TYPE=None) # scripts/check-release has time to optimise
   vortex_install_test(fetch_content)
   vortex_install_test(refusals)
 endif()
