@@ -4,12 +4,12 @@
 #include <stddef.h>
 
 /* The linker puts these in the place of the functions without the prefix. */
-void *__wrap_dlopen(const char *path, int flags);
-const char *__wrap_dlerror(void);
-int __wrap_gnutls_global_init(void);
-void __wrap_gnutls_global_deinit(void);
+void *app_dlopen(const char *path, int flags) __asm__("__wrap_dlopen");
+const char *app_dlerror(void) __asm__("__wrap_dlerror");
+int app_gnutls_global_init(void) __asm__("__wrap_gnutls_global_init");
+void app_gnutls_global_deinit(void) __asm__("__wrap_gnutls_global_deinit");
 
-void *__wrap_dlopen(const char *path, int flags)
+void *app_dlopen(const char *path, int flags)
 {
   (void)path;
   (void)flags;
@@ -17,18 +17,18 @@ void *__wrap_dlopen(const char *path, int flags)
 }
 
 /* Lua adds this text to the error of require() and package.loadlib(). */
-const char *__wrap_dlerror(void)
+const char *app_dlerror(void)
 {
   return "this vortex-lua is linked statically and cannot load modules in C; the Debian package and a build from source can";
 }
 
 /* libmicrohttpd calls these two at its start and end. It needs the rest of GnuTLS for HTTPS alone, which is never turned on. */
-int __wrap_gnutls_global_init(void)
+int app_gnutls_global_init(void)
 {
   return 0;
 }
 
-void __wrap_gnutls_global_deinit(void)
+void app_gnutls_global_deinit(void)
 {
 }
 
