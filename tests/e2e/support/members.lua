@@ -137,16 +137,35 @@ function Member:restart()
   return self:start()
 end
 
---- Ports that are free now. Another process may take one before the member does: it is unlikely, and said clearly then.
-function M.free_ports(count)
-  local held, ports = {}, {}
-  for i = 1, count do
-    held[i] = uv.new_tcp()
-    assert(held[i]:bind("127.0.0.1", 0))
-    ports[i] = held[i]:getsockname().port
+-- A member's port is unbound before its start and after a kill, and no other test may take it then. So ports lie below those that the
+-- kernel hands out, in blocks. A block belongs to the process that has bound its first port.
+local FIRST_PORT, LAST_PORT, BLOCK_PORTS = 20000, 32767, 64
+local next_port = FIRST_PORT
+
+--- Binds the port and returns the handle, or closes the handle and returns nil.
+local function bind(handle, port)
+  if handle:bind("127.0.0.1", port) and handle:getsockname() then -- libuv reports a used TCP port at the second call
+    return handle
   end
-  for _, tcp in ipairs(held) do
-    tcp:close()
+  handle:close()
+end
+
+--- Ports that are free, and this process's until it ends.
+function M.free_ports(count)
+  local ports = {}
+  while #ports < count do
+    local port = next_port
+    assert(port <= LAST_PORT, "no port is free")
+    next_port = port + 1
+    if (port - FIRST_PORT) % BLOCK_PORTS ~= 0 then
+      local probe = bind(uv.new_tcp(), port)
+      if probe then
+        probe:close()
+        ports[#ports + 1] = port
+      end
+    elseif not bind(uv.new_udp(), port) then
+      next_port = port + BLOCK_PORTS
+    end
   end
   uv.run "nowait"
   return ports
