@@ -132,9 +132,14 @@ void txn_check(const struct txn_history *history, enum txn_data data, struct txn
   if (trace_history(&j)) {
     txn_check_reads(&j);
     txn_check_versions(&j);
+    map_free(&j.writers); /* before the graph takes its memory */
+    if (data == TXN_REGISTERS && (history->inferences & TXN_THOROUGH)) {
+      txn_find_overwrites(&j);
+    }
     txn_check_cycles(&j);
   }
   map_free(&j.writers);
+  free(j.overwrites);
   free(j.infos);
   free(j.longest);
 }

@@ -4,10 +4,10 @@
  * a key at most once, so a read value identifies its writer. The inferences are those of Elle (Kingsbury and Alvaro, "Elle: Inferring
  * Isolation Anomalies from Experimental Observations", VLDB 2020):
  *
- *   lists      a read shows the order of the appends before it, so the longest read of a key gives its version order. Appends that no read
- *              contains come after those that a read does.
+ *   lists      a read shows the order of the appends before it, so the longest read of a key gives its version order. Committed appends
+ *              that no read contains come after those that a read does.
  *   registers  a key is empty at first, and a transaction that reads a version and writes the key creates the next version. No other order
- *              is inferred.
+ *              is inferred, except by TXN_THOROUGH.
  *
  * The version order gives the dependencies between transactions (ww, wr, rw), and a cycle of dependencies is an anomaly. The names follow
  * Adya's thesis ("Weak Consistency", MIT 1999). A cycle may also include process order or real-time order (one transaction ended before the
@@ -29,6 +29,13 @@
 enum txn_data {
   TXN_LISTS,
   TXN_REGISTERS,
+};
+
+/* Further inferences; bits. */
+enum txn_inference {
+  TXN_ATOMIC = 1, /* a transaction of unknown outcome made all of its appends if a read shows one */
+  TXN_THOROUGH =
+      2, /* beyond Maelstrom's checker: every read of another's write counts, and the versions of registers are ordered by time */
 };
 
 enum txn_outcome {
@@ -60,8 +67,9 @@ struct txn_history {
   const uint32_t *elements;
   uint32_t txn_count;
   uint32_t op_count;
-  uint32_t id_count; /* keys and elements are numbers below this */
-  uint32_t length;   /* positions in the history are below this */
+  uint32_t id_count;   /* keys and elements are numbers below this */
+  uint32_t length;     /* positions in the history are below this */
+  unsigned inferences; /* enum txn_inference */
 };
 
 /* The worst anomaly comes first. */
@@ -109,6 +117,7 @@ struct txn_witness {
   uint32_t next_op;     /* for ww, wr and rw, the operation of the next transaction; otherwise TXN_NONE */
   enum graph_kind kind; /* of the edge, in a cycle */
   bool is_unseen;       /* next_op is an append that no read contains */
+  bool is_inferred;     /* an rw whose order of versions TXN_THOROUGH has inferred */
 };
 
 struct txn_finding {

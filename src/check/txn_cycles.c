@@ -7,7 +7,7 @@
 enum {
   BUDGET = 5000000, /* edges examined per pattern: 0.4 s on a graph with random memory access, much less on a real history */
   PATTERNS = 5,
-  ORDERS = 3,
+  ORDERS = TXN_ORDER_COUNT,
 };
 
 #define WRITES            GRAPH_BIT(GRAPH_WW)
@@ -49,10 +49,9 @@ static bool links(const struct txn_checker *j, enum graph_kind kind, uint32_t op
   case GRAPH_WW:
     return next->is_write && j->infos[next_op].version == op;
   case GRAPH_WR:
-    return txn_is_external_read(j, next_op) && j->infos[next_op].version == op;
+    return txn_is_linked_read(j, next_op) && j->infos[next_op].version == op;
   default:
-    return next->is_write && txn_is_external_read(j, op) && j->infos[op].version != TXN_NONE &&
-           j->infos[op].version == j->infos[next_op].version;
+    return next->is_write && txn_is_linked_read(j, op) && j->infos[op].version == j->infos[next_op].version;
   }
 }
 
@@ -68,6 +67,14 @@ static struct txn_witness explain(const struct txn_checker *j, struct graph_step
         w.op = op;
         w.next_op = next_op;
       }
+    }
+  }
+  for (size_t i = 0; i < j->overwrite_count[TXN_REAL_TIME] && w.op == TXN_NONE; i++) {
+    struct txn_overwrite o = j->overwrites[i];
+    if (j->h->ops[o.read].txn == step.vertex && j->h->ops[o.write].txn == next) {
+      w.op = o.read;
+      w.next_op = o.write;
+      w.is_inferred = true;
     }
   }
   assert(w.op != TXN_NONE);
@@ -99,10 +106,15 @@ static int classify(const struct graph_cycle *cycle, int pattern)
 /* A cycle found without an order exists with it, too. So after a finding, only worse patterns are tried with the next order. */
 void txn_check_cycles(struct txn_checker *j)
 {
-  txn_build_graph(j);
+  txn_build_graph(j, TXN_REAL_TIME);
   int worst = PATTERNS;
   bool has_cycles = graph_prune(&j->graph);
   for (int order = 0; order < ORDERS && has_cycles; order++) {
+    if (j->overwrite_count[TXN_REAL_TIME] > 0) {
+      graph_free(&j->graph);
+      txn_build_graph(j, (enum txn_order)order);
+      graph_prune(&j->graph);
+    }
     for (int i = 0; i < worst; i++) {
       struct graph_pattern p = patterns[i];
       p.rest |= orders[order];

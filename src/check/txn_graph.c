@@ -64,7 +64,7 @@ static void link_to_followers(struct txn_checker *j, struct followers *f, uint32
   }
   struct graph_fan fan = fan_of(j, f, version);
   uint32_t except = fan.len;
-  for (uint32_t op = read + 1; op < txn_end(h, txn); op++) {
+  for (uint32_t op = h->txns[txn].first_op; op < txn_end(h, txn); op++) {
     if (h->ops[op].is_write && j->infos[op].version == version) {
       except = f->place[op];
     }
@@ -76,7 +76,7 @@ static void link_reads(struct txn_checker *j, struct followers *f)
 {
   for (uint32_t op = 0; op < j->h->op_count; op++) {
     uint32_t version = j->infos[op].version;
-    if (version == TXN_NONE || !txn_is_external_read(j, op)) {
+    if (!txn_is_linked_read(j, op)) {
       continue;
     }
     if (txn_of_version(j, version) != TXN_NONE) {
@@ -157,10 +157,13 @@ static void link_times(struct txn_checker *j)
   free(processes.orders);
 }
 
-void txn_build_graph(struct txn_checker *j)
+void txn_build_graph(struct txn_checker *j, enum txn_order order)
 {
   graph_init(&j->graph, j->h->txn_count);
   link_data(j);
+  for (size_t i = 0; i < j->overwrite_count[order]; i++) {
+    graph_add_edge(&j->graph, j->h->ops[j->overwrites[i].read].txn, j->h->ops[j->overwrites[i].write].txn, GRAPH_RW);
+  }
   link_times(j);
   graph_freeze(&j->graph);
 }

@@ -17,6 +17,20 @@ struct txn_op_info {
   bool is_final;         /* last write of the transaction to the key */
 };
 
+/* A read of a register, and a write of a later version than it returned. */
+struct txn_overwrite {
+  uint32_t read;
+  uint32_t write;
+};
+
+/* What a model makes transactions obey besides their data. */
+enum txn_order {
+  TXN_NO_ORDER,
+  TXN_PROCESS_ORDER,
+  TXN_REAL_TIME,
+  TXN_ORDER_COUNT,
+};
+
 struct txn_checker {
   const struct txn_history *h;
   enum txn_data data;
@@ -25,6 +39,9 @@ struct txn_checker {
   struct txn_op_info *infos;
   uint32_t *longest;  /* by key: the first of the longest reads; TXN_NONE = no read returned an element */
   struct graph graph; /* dependencies between transactions */
+
+  struct txn_overwrite *overwrites; /* the first overwrite_count[order] hold under that order */
+  size_t overwrite_count[TXN_ORDER_COUNT];
 };
 
 static inline uint32_t txn_end(const struct txn_history *h, uint32_t txn)
@@ -54,6 +71,14 @@ static inline uint32_t txn_of_version(const struct txn_checker *j, uint32_t vers
   return version < j->h->op_count ? j->h->ops[version].txn : TXN_NONE;
 }
 
+/* Whether the operation is a read from which dependencies are inferred. */
+static inline bool txn_is_linked_read(const struct txn_checker *j, uint32_t op)
+{
+  uint32_t version = j->infos[op].version;
+  return !j->h->ops[op].is_write && version != TXN_NONE && txn_of_version(j, version) != j->h->ops[op].txn &&
+         (j->infos[op].before == TXN_NONE || (j->h->inferences & TXN_THOROUGH));
+}
+
 /* Whether the value of operation `op` is a prefix of the value of operation `of`. */
 bool txn_is_prefix(const struct txn_history *h, uint32_t op, uint32_t of);
 
@@ -70,8 +95,11 @@ void txn_check_reads(struct txn_checker *j);
  * and fractured reads. */
 void txn_check_versions(struct txn_checker *j);
 
-/* Builds and freezes the dependency graph: ww, wr, rw, process order and real-time order. */
-void txn_build_graph(struct txn_checker *j);
+/* Fills in `overwrites`. */
+void txn_find_overwrites(struct txn_checker *j);
+
+/* Builds and freezes the dependency graph: ww, wr, rw, process order and real-time order, with the overwrites that hold under `order`. */
+void txn_build_graph(struct txn_checker *j, enum txn_order order);
 
 /* Builds the graph and finds its cycles. */
 void txn_check_cycles(struct txn_checker *j);

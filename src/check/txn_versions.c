@@ -83,7 +83,8 @@ static void order_lists(struct txn_checker *j)
   for (uint32_t op = 0; op < h->op_count; op++) {
     const struct txn_op *o = &h->ops[op];
     struct txn_op_info *t = &j->infos[op];
-    if (o->is_write && t->rank == 0 && txn_outcome_of(h, op) != TXN_FAILED) {
+    bool is_done = txn_outcome_of(h, op) == TXN_OK || (txn_outcome_of(h, op) == TXN_UNKNOWN && (h->inferences & TXN_ATOMIC));
+    if (o->is_write && t->rank == 0 && is_done) {
       t->version = version_before_unseen(j, op, last_seen[o->key]);
     } else if (!o->is_write && txn_outcome_of(h, op) == TXN_OK) {
       t->version = version_read(j, op);
@@ -105,7 +106,7 @@ static void order_registers(struct txn_checker *j)
   for (uint32_t op = 0; op < h->op_count; op++) {
     const struct txn_op *o = &h->ops[op];
     struct txn_op_info *t = &j->infos[op];
-    if (txn_is_external_read(j, op)) {
+    if (!o->is_write && txn_outcome_of(h, op) == TXN_OK) {
       t->version = version_read(j, op);
     } else if (o->is_write && t->is_final && txn_outcome_of(h, op) != TXN_FAILED) {
       t->version = txn_is_external_read(j, t->first_on_key) ? j->infos[t->first_on_key].version : txn_initial_version(j, o->key);

@@ -157,6 +157,9 @@ function LINKS.rw(a, b, op, next_op, witness)
   if next_op[1] == "append" then
     local unseen = witness.unseen and ", which no read shows" or ""
     return ("%s did not see in %s the %s that %s appended%s"):format(a.name, key, value, b.name, unseen)
+  elseif witness.inferred then
+    local text = "%s read %s as %s, which was there before the %s of %s was written or read"
+    return text:format(a.name, key, format.value(op[3]), value, b.name)
   end
   return ("%s read %s as it was before %s wrote %s"):format(a.name, key, b.name, value)
 end

@@ -50,12 +50,51 @@ end
 
 -- ---- the verdict ----
 
+-- The anomalies, the worst first. Those that need an append of unknown outcome which no read shows are marked as `presumed`, and come last.
+-- Those that need an order which a stored history lacks are left out.
+local function find_anomalies(history, test, data, thorough)
+  local found = check.transactions(history, { data = data, atomic = true, thorough = thorough })
+  local certain = #found > 0 and data == "lists" and check.transactions(history, { data = data, thorough = thorough }) or found
+  local anomalies, has = {}, {}
+  for _, list in ipairs { certain, found } do
+    for _, anomaly in ipairs(list) do
+      if not has[anomaly.name] and not (test.lacks and anomaly.name:find "%-realtime$") then
+        has[anomaly.name], anomaly.presumed = true, list ~= certain
+        anomalies[#anomalies + 1] = anomaly
+      end
+    end
+  end
+  return anomalies
+end
+
+-- A node that dies may leave half of a transaction, unless the model forbids that anybody sees such a half.
+local function ruled_out_by(anomaly)
+  local out = consistency.ruled_out(anomaly.name)
+  if anomaly.presumed then
+    local atomic, consistent = consistency.ruled_out "fractured-read", consistency.ruled_out "G-single"
+    for name in pairs(out) do -- order-free
+      out[name] = atomic[name] or consistent[name]
+    end
+  end
+  return out
+end
+
+-- The first of the wanted models that an anomaly of this name violates.
+local function first_violated(name, wanted)
+  local out = consistency.ruled_out(name)
+  for _, model in ipairs(wanted) do
+    if out[model] then
+      return model
+    end
+  end
+end
+
 -- Sorts the anomalies, each of which violates some models. Returns those that violate a wanted model that no worse anomaly violates, with
 -- its name as `violates`; the others; and the set of all violated models.
 local function weigh(anomalies, wanted)
   local out, violations, others = {}, {}, {}
   for _, anomaly in ipairs(anomalies) do
-    local ruled_out, is_new = consistency.ruled_out(anomaly.name), false
+    local ruled_out, is_new = ruled_out_by(anomaly), false
     for _, name in ipairs(wanted) do
       if ruled_out[name] and not out[name] then
         anomaly.violates = anomaly.violates or name
@@ -98,16 +137,16 @@ local function size(anomaly)
   return format.plural(anomaly.cases, "case", "cases")
 end
 
+local function headline(anomaly)
+  return ("%s, %s: not %s"):format(txn_explain.title(anomaly.name), size(anomaly), anomaly.violates)
+end
+
 local function convict(history, test, violations, result)
   local first = violations[1]
   for i = 1, math.min(#violations, TOLD) do
     local anomaly = violations[i]
     if i > 1 then
-      result.lines[#result.lines + 1] = ("also %s, %s: not %s"):format(
-        txn_explain.title(anomaly.name),
-        size(anomaly),
-        anomaly.violates
-      )
+      result.lines[#result.lines + 1] = "also " .. headline(anomaly)
     end
     local events = {}
     local proof = txn_explain.explain(history, anomaly, test, result.lines, events)
@@ -116,7 +155,7 @@ local function convict(history, test, violations, result)
     end
   end
   result.valid, result.kind = false, first.name
-  result.reason = ("%s, %s: not %s"):format(txn_explain.title(first.name), size(first), first.violates)
+  result.reason = headline(first)
 end
 
 local function same(a, b)
@@ -165,6 +204,26 @@ local function find_other_answer(history, test)
   return nil, succeeded
 end
 
+-- A line for the summary if Maelstrom would find a valid history invalid.
+local function disagreement(anomalies, wanted)
+  for _, anomaly in ipairs(anomalies) do
+    if anomaly.presumed and first_violated(anomaly.name, wanted) then
+      return { "Maelstrom", ("would report %s: it counts an append of unknown outcome that no read shows as done"):format(anomaly.name) }
+    end
+  end
+end
+
+-- Why a stored history cannot show that a wanted model holds, or nil.
+local function lack(test, wanted)
+  for _, order in ipairs(test.lacks or {}) do
+    local model = first_violated("G0-" .. order, wanted)
+    if model then
+      local what = order == "realtime" and "when transactions began" or "which process ran a transaction"
+      return ("nothing is wrong, but %s needs to know %s (--consistency-models names another model)"):format(model, what)
+    end
+  end
+end
+
 local function checker(data)
   return function(history, test)
     local wanted = models_of(test)
@@ -174,15 +233,21 @@ local function checker(data)
       other.reason = "a transaction was answered with another one than was asked for"
       return other
     end
-    local out, violations, others = weigh(check.transactions(history, { data = data }), wanted)
     local result = { valid = true, reason = "", lines = {}, warnings = {}, events = {} }
-    if #violations > 0 then
-      convict(history, test, violations, result)
+    local anomalies = find_anomalies(history, test, data, true)
+    local out, violations, others = weigh(anomalies, wanted)
+    local as_maelstrom = #violations > 0 and select(2, weigh(find_anomalies(history, test, data, false), wanted)) or {}
+    if #as_maelstrom > 0 or (#violations > 0 and test.strict) then
+      convict(history, test, #as_maelstrom > 0 and as_maelstrom or violations, result)
+    elseif #violations > 0 then
+      result.warnings[1] = headline(violations[1]) .. ". Maelstrom's checker lets it pass; --strict shows it"
     elseif succeeded == 0 then
       result.valid, result.reason = "unknown", "no transaction succeeded, so nothing can be said"
       return result
+    elseif lack(test, wanted) then
+      result.valid, result.reason = "unknown", lack(test, wanted)
     end
-    result.summary = { conclusion(out, violations, others) }
+    result.summary = { conclusion(out, violations, others), result.valid == true and disagreement(anomalies, wanted) or nil }
     return result
   end
 end

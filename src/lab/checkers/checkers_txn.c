@@ -23,6 +23,15 @@ static enum txn_data read_data(lua_State *L)
   return (enum txn_data)luaL_error(L, "data must be \"lists\" or \"registers\", not %s", luaL_tolstring(L, -1, NULL));
 }
 
+static unsigned read_inferences(lua_State *L)
+{
+  lua_getfield(L, CHECKERS_OPTIONS, "atomic");
+  lua_getfield(L, CHECKERS_OPTIONS, "thorough");
+  unsigned inferences = (lua_toboolean(L, -2) ? TXN_ATOMIC : 0u) | (lua_toboolean(L, -1) ? TXN_THOROUGH : 0u);
+  lua_pop(L, 2);
+  return inferences;
+}
+
 /* Reads the outcome of each transaction, and the positions of its events. */
 static void read_outcomes(struct checkers_walk *w)
 {
@@ -117,7 +126,7 @@ static void read_ops(struct parts *p)
     struct txn *txn = &w->txns[i];
     txn->first_op = (uint32_t)p->op_count;
     w->place = txn->outcome == TXN_OK ? txn->complete : txn->invoke;
-    lua_rawgeti(L, CHECKERS_HISTORY, (lua_Integer)w->place);
+    lua_geti(L, CHECKERS_HISTORY, (lua_Integer)w->place);
     lua_replace(L, CHECKERS_EVENT);
     checkers_push(w, CHECKERS_VALUE);
     if (!lua_istable(L, -1)) {
@@ -168,6 +177,10 @@ static void push_finding(struct checkers_walk *w, enum txn_anomaly anomaly)
       lua_pushboolean(L, witness->is_unseen);
       lua_setfield(L, -2, "unseen");
     }
+    if (witness->is_inferred) {
+      lua_pushboolean(L, true);
+      lua_setfield(L, -2, "inferred");
+    }
     lua_rawseti(L, -2, (lua_Integer)i + 1);
   }
   lua_setfield(L, -2, "witnesses");
@@ -188,6 +201,7 @@ int checkers_transactions(lua_State *L)
                                   .txn_count = (uint32_t)w->op_count,
                                   .op_count = (uint32_t)p.op_count,
                                   .id_count = w->id_count,
+                                  .inferences = read_inferences(L),
                                   .length = (uint32_t)w->length + 1},
             p.data, &w->txn_result);
   uint32_t repeated = w->txn_result.repeated_op;

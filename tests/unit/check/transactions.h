@@ -25,7 +25,7 @@ struct transactions {
 static void transactions_init(struct transactions *t)
 {
   memset(t, 0, sizeof *t);
-  t->history = (struct txn_history){.txns = t->txns, .ops = t->ops, .elements = t->elements, .id_count = 128};
+  t->history = (struct txn_history){.txns = t->txns, .ops = t->ops, .elements = t->elements, .id_count = 128, .inferences = TXN_ATOMIC};
 }
 
 /* Adds a transaction; times are places in the history, in which later ones begin later. */

@@ -180,6 +180,7 @@ static void compare(struct prng *random, enum txn_data data, bool is_spoilt, siz
     spoil(random, &t);
   }
   draw_times(random, &t);
+  t.history.inferences = below(random, 4);
   struct txn_result r;
   txn_check(&t.history, data, &r);
   assert_int_equal(r.repeated_op, TXN_NONE);
@@ -190,7 +191,7 @@ static void compare(struct prng *random, enum txn_data data, bool is_spoilt, siz
     bool is_convicted = is_found(&r, 0, ends[order]);
     if (is_convicted) {
       assert_false(is_possible);
-    } else if (data == TXN_LISTS) {
+    } else if (data == TXN_LISTS && (t.history.inferences & TXN_ATOMIC)) {
       assert_true(is_possible); /* lists tell everything */
     }
     verdicts[order][is_convicted]++;
@@ -223,6 +224,36 @@ TEST(registers_are_never_convicted_wrongly)
   for (int order = 0; order < 3; order++) {
     assert_true(verdicts[order][false] > 3000 && verdicts[order][true] > 3000);
   }
+}
+
+/* Transactions of one operation are strict-serializable if each register is linearizable, and the inferences decide that. */
+TEST(single_operations_on_registers_are_judged_as_by_trying_all_orders)
+{
+  struct prng random;
+  size_t verdicts[2] = {0};
+  prng_init(&random, 4);
+  for (int i = 0; i < 30000; i++) {
+    struct transactions t;
+    transactions_init(&t);
+    t.history.inferences = TXN_THOROUGH;
+    for (uint32_t n = 0, written = 0; n < 8; n++) {
+      char text[32];
+      if (written == 0 || below(&random, 2) == 0) {
+        snprintf(text, sizeof text, "%sx=%u", below(&random, 8) == 0 ? "?" : "", ++written);
+      } else {
+        snprintf(text, sizeof text, "x:%u", written - below(&random, written < 3 ? written : 3));
+      }
+      transactions_add(&t, (int)n, n, 100 + n, text);
+    }
+    draw_times(&random, &t);
+    struct txn_result r;
+    txn_check(&t.history, TXN_REGISTERS, &r);
+    bool is_possible = has_order(&(struct naive){.h = &t.history, .data = TXN_REGISTERS, .order = REAL_ORDER}, 0, &(struct state){0});
+    assert_int_equal(is_found(&r, 0, TXN_ANOMALY_COUNT), !is_possible);
+    verdicts[is_possible]++;
+    txn_result_free(&r);
+  }
+  assert_true(verdicts[false] > 3000 && verdicts[true] > 3000);
 }
 
 TEST(nonsense_is_judged_as_well)
