@@ -42,10 +42,11 @@ local M = {}
 ---@field init any the first state, or a function of the key that returns it; states are what JSON can say, and nil is null
 ---@field step fun(state: any, op: vortex.check.Op): boolean, any ...
 ---@field failures? boolean `step` knows what a failed operation says of the state (`op.type` is "fail"): see `failed` below
+---@field read_only? table<string, true> the `f` of operations that never change the state: the search is much faster if it knows them
 ---@field key? fun(op: vortex.check.Op): any the object that an operation is about: each is judged by itself, which is much faster
 
 ---@class vortex.ModelOptions
----@field budget? integer how many configurations to try before the answer is "unknown"; default: 200,000
+---@field budget? integer how many configurations to try before the answer is "unknown"; default: 200,000, more for longer histories
 ---@field failed? "dropped"|"observed" a failed operation did not happen (default), or a model with `failures` is asked about it
 ---@field nodes? string[] with `clients`, both as in a workload's `test`: the explanation names nodes
 ---@field clients? integer
@@ -73,19 +74,23 @@ end
 
 ---@class vortex.RegisterOptions
 ---@field keyed? boolean values are arrays of a key and the value proper; every key is a register of its own
----@field failed? "dropped"|"observed" a failed cas did not happen (default), or shows that the value was another one
+---@field failed? "dropped"|"observed" a failed cas did not happen (default), or shows that the value was another one, unless its
+--- error gives another reason
 ---@field budget? integer how many configurations to try before the answer is "unknown"
 ---@field initial? any a register's first value; default: null
+---@field infer_initial? boolean a value that was seen before anybody tried to write it is the register's first
 
 ---@class vortex.LinearizableFailure
 ---@field key any
 ---@field op integer the operation that no order can place; like all of these, the position of its invocation
 ---@field ops integer[] the smallest window of operations that it cannot be ordered with
 ---@field states any[] the values that the register, or the states that the object, may have just before it
+---@field states_cut boolean there are more. If finding them would take long, `states` and `order` are empty
 ---@field order integer[] the longest order that there is, of operations before its end
 ---@field done integer how many operations the longest order holds
 
 ---@class vortex.RegisterResult
+---@field initial? any a first value that was inferred
 ---@field valid vortex.Validity
 ---@field key_count integer
 ---@field op_count integer
@@ -175,6 +180,7 @@ end
 ---@field next_op? integer that of the next transaction's operation, which shows it
 ---@field kind? "ww"|"wr"|"rw"|"process"|"realtime" why it came before the next one, in a cycle
 ---@field unseen? boolean the next transaction's operation is an append that no read shows
+---@field inferred? true an "rw" that only `thorough` finds
 
 ---@class vortex.TransactionAnomaly
 ---@field name string as in the literature: "G1a", "lost-update", "G-single-realtime", …
@@ -182,10 +188,15 @@ end
 ---@field is_cycle boolean
 ---@field witnesses vortex.TransactionWitness[] of the first case
 
+---@class vortex.TransactionOptions
+---@field data "lists"|"registers"
+---@field atomic? boolean a transaction of unknown outcome made all of its appends if a read shows one, as Maelstrom presumes
+---@field thorough? boolean beyond Maelstrom: every read of another's write counts, and the versions of registers are ordered by time
+
 --- The anomalies in a history of transactions, the worst first. A transaction is a list of operations: ["r", key, value] reads, ["append",
 --- key, element] appends to a list, ["w", key, value] writes a register. Raises if a value is written to a key twice.
 ---@param history vortex.Event[]
----@param opts { data: "lists"|"registers" }
+---@param opts vortex.TransactionOptions
 ---@return vortex.TransactionAnomaly[]
 function M.transactions(history, opts)
   return core.transactions(history, opts)

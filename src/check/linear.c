@@ -11,8 +11,12 @@
 #include "check/search.h"
 
 enum {
-  FIRST_BUDGET = 1024, /* configurations per object in the first round */
-  GROWTH = 8,          /* factor per round: the earlier searches of an object cost a seventh of its last one */
+  FIRST_BUDGET = 1024, /* configurations per unit of weight in the first round */
+  OPS_PER_WEIGHT = 64,
+  EXPLAINED_MAX = 16,      /* failures that get an EXPLAIN_BUDGET */
+  FIRST_PATIENCE = 16384,  /* configurations without progress before the surroundings of the dead end are checked alone */
+  EXPLAIN_BUDGET = 100000, /* configurations for the details of a failure that is certain */
+  GROWTH = 8,              /* factor per round: the earlier searches of an object cost a seventh of its last one */
 };
 
 /* The operations of one object. */
@@ -31,6 +35,7 @@ struct check {
   size_t part_count;
   size_t part_cap;
   struct visited visited;
+  uint64_t stored_max; /* configurations in `visited` */
   struct linear_result *result;
 };
 
@@ -106,25 +111,131 @@ static void explain(struct check *c, const struct subhistory *p, const struct se
   }
 }
 
+/* Explains a failure that no complete search has shown. Only such a search finds the states and the longest order, so a short one is tried.
+ */
+static void explain_culprit(struct check *c, const struct subhistory *p, const struct linear_op *culprit)
+{
+  size_t count = 0;
+  while (count < p->op_count && p->ops[count]->invoke < culprit->complete) {
+    count++;
+  }
+  struct search s = {0};
+  bool is_complete = false;
+  if (count < EXPLAIN_BUDGET && c->result->failure_count < EXPLAINED_MAX) {
+    search_init(&s, c->model, p->ops, count, c->model->init(c->model->arg, p->key), &c->visited);
+    is_complete = search_run(&s, (struct search_limits){EXPLAIN_BUDGET, EXPLAIN_BUDGET, EXPLAIN_BUDGET}) == LINEAR_INVALID;
+  }
+  explain(c, p, is_complete ? &s.dead_end : &(struct search_dead_end){.op = culprit, .states_cut = true});
+  search_free(&s);
+}
+
+/* ---- excerpts ---- */
+
+/* Searches the part of the history between two positions, from any state. Operations that cross an end may have happened outside, so they
+ * become optional. Every order of the whole contains an order of the excerpt. Takes what it uses from *budget. */
+static enum linear_verdict search_excerpt(const struct check *c, const struct subhistory *p, size_t from, size_t to, uint64_t *budget)
+{
+  struct linear_op *copies = NULL;
+  size_t count = 0;
+  size_t cap = 0;
+  for (size_t i = 0; i < p->op_count && p->ops[i]->invoke < to; i++) {
+    struct linear_op op = *p->ops[i];
+    bool crosses = op.invoke < from || op.complete > to;
+    if (op.complete >= from && !(crosses && op.is_read_only)) {
+      op.complete = crosses ? LINEAR_NEVER : op.complete;
+      copies = memory_grow(copies, &cap, count + 1, sizeof *copies);
+      copies[count++] = op;
+    }
+  }
+  const struct linear_op **ops = memory_zeroed(count, sizeof *ops);
+  for (size_t i = 0; i < count; i++) {
+    ops[i] = &copies[i];
+  }
+  struct search s;
+  struct visited visited = {0};
+  search_init(&s, c->model, ops, count, LINEAR_ANY_STATE, &visited);
+  enum linear_verdict verdict = search_run(&s, (struct search_limits){*budget, *budget, *budget});
+  *budget -= s.configurations;
+  search_free(&s);
+  visited_free(&visited);
+  free(ops);
+  free(copies);
+  return verdict;
+}
+
+/* Whether ever longer excerpts that end with `op` show that it fits into no order. To refute the whole history, the search would have to
+ * try all orders of everything before. */
+static bool is_refuted_nearby(const struct check *c, const struct subhistory *p, const struct linear_op *op, uint64_t budget)
+{
+  enum linear_verdict verdict = LINEAR_VALID;
+  for (size_t reach = 4; verdict == LINEAR_VALID && reach < op->invoke - p->ops[0]->invoke; reach *= 4) {
+    verdict = search_excerpt(c, p, op->invoke - reach, op->complete, &budget);
+  }
+  return verdict == LINEAR_INVALID;
+}
+
+/* An operation at the dead end of a search that an excerpt refutes, or NULL. */
+static const struct linear_op *refute_dead_end(const struct check *c, const struct subhistory *p, const struct search *s)
+{
+  const struct linear_op *suspects[] = {s->dead_end.op, s->stranded};
+  for (size_t i = 0; i < 2; i++) {
+    if (suspects[i] != NULL && is_refuted_nearby(c, p, suspects[i], c->visited.len / 4)) {
+      return suspects[i];
+    }
+  }
+  return NULL;
+}
+
 /* ---- rounds ---- */
+
+static void decide_subhistories(struct check *c)
+{
+  for (size_t i = 0; i < c->part_count; i++) {
+    struct subhistory *p = &c->subhistories[i];
+    const struct linear_op *culprit = NULL;
+    p->verdict = c->model->decide(c->model->init(c->model->arg, p->key), p->ops, p->op_count, &culprit);
+    if (p->verdict == LINEAR_INVALID) {
+      explain_culprit(c, p, culprit);
+    }
+  }
+}
 
 static void check_subhistory(struct check *c, struct subhistory *p, uint64_t budget)
 {
   struct search s;
-  search_init(&s, c->model, p->ops, p->op_count, p->key);
-  p->verdict = search_run(&s, &c->visited, budget);
-  c->result->configurations += c->visited.len;
-  if (p->verdict == LINEAR_INVALID) {
+  struct search_limits limits = {.total = budget, .stored = c->stored_max, .patience = FIRST_PATIENCE};
+  const struct linear_op *culprit = NULL;
+  search_init(&s, c->model, p->ops, p->op_count, c->model->init(c->model->arg, p->key), &c->visited);
+  s.looks_ahead = c->model->needs != NULL;
+  do {
+    p->verdict = search_run(&s, limits);
+    culprit = p->verdict != LINEAR_VALID && s.looks_ahead ? refute_dead_end(c, p, &s) : NULL;
+    limits.patience *= 2;
+  } while (p->verdict == LINEAR_UNKNOWN && culprit == NULL && !search_is_spent(&s, limits));
+  c->result->configurations += s.configurations;
+  if (culprit == NULL && p->verdict == LINEAR_INVALID && s.stranded_last != NULL) {
+    culprit = s.stranded_last->complete > s.dead_end.op->complete ? s.stranded_last : s.dead_end.op;
+  }
+  if (culprit != NULL) {
+    p->verdict = LINEAR_INVALID;
+    explain_culprit(c, p, culprit);
+  } else if (p->verdict == LINEAR_INVALID) {
     explain(c, p, &s.dead_end);
   }
   search_free(&s);
 }
 
-static size_t count_unknown(const struct check *c)
+/* The shares of the budget that an object gets. */
+static size_t weight(const struct subhistory *p)
+{
+  return p->verdict == LINEAR_UNKNOWN ? 1 + p->op_count / OPS_PER_WEIGHT : 0;
+}
+
+static size_t total_weight(const struct check *c)
 {
   size_t n = 0;
   for (size_t i = 0; i < c->part_count; i++) {
-    n += c->subhistories[i].verdict == LINEAR_UNKNOWN;
+    n += weight(&c->subhistories[i]);
   }
   return n;
 }
@@ -133,8 +244,8 @@ static void check_subhistories(struct check *c, uint64_t budget)
 {
   uint64_t last = 0;
   uint64_t share = FIRST_BUDGET;
-  size_t undecided = c->part_count;
-  while (undecided > 0 && c->result->failure_count == 0) {
+  size_t undecided = total_weight(c);
+  while (undecided > 0 && (last == 0 || c->result->failure_count == 0)) {
     uint64_t used = c->result->configurations;
     uint64_t most = used < budget ? (budget - used) / undecided : 0;
     if (share > most / 2) {
@@ -145,10 +256,10 @@ static void check_subhistories(struct check *c, uint64_t budget)
     }
     for (size_t i = 0; i < c->part_count; i++) {
       if (c->subhistories[i].verdict == LINEAR_UNKNOWN) {
-        check_subhistory(c, &c->subhistories[i], share);
+        check_subhistory(c, &c->subhistories[i], share * weight(&c->subhistories[i]));
       }
     }
-    undecided = count_unknown(c);
+    undecided = total_weight(c);
     last = share;
     share *= GROWTH;
   }
@@ -158,7 +269,7 @@ static void conclude(struct check *c)
 {
   struct linear_result *r = c->result;
   r->key_count = c->part_count;
-  r->unknown = memory_zeroed(count_unknown(c), sizeof *r->unknown);
+  r->unknown = memory_zeroed(c->part_count, sizeof *r->unknown);
   for (size_t i = 0; i < c->part_count; i++) {
     if (c->subhistories[i].verdict == LINEAR_UNKNOWN) {
       r->unknown[r->unknown_count++] = c->subhistories[i].key;
@@ -173,7 +284,12 @@ void linear_check(const struct linear_model *model, const struct linear_op *ops,
   *result = (struct linear_result){0};
   struct check c = {.model = model, .ops = ops, .result = result};
   visited_init(&c.visited);
+  uint64_t for_length = (uint64_t)op_count * LINEAR_BUDGET_PER_OP; /* this part of the budget buys time, not memory */
+  c.stored_max = budget > for_length + LINEAR_BUDGET_DEFAULT ? budget - for_length : LINEAR_BUDGET_DEFAULT;
   split(&c, op_count);
+  if (model->decide != NULL) {
+    decide_subhistories(&c);
+  }
   check_subhistories(&c, budget);
   conclude(&c);
   visited_free(&c.visited);

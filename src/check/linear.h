@@ -17,16 +17,25 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LINEAR_NEVER          SIZE_MAX /* `complete` of an operation with an unknown outcome */
-#define LINEAR_BUDGET_DEFAULT 1000000  /* configurations; each takes about 120 bytes as a rule, 350 at most */
-#define LINEAR_STATES_MAX     64       /* states listed per failure */
+#define LINEAR_NEVER          SIZE_MAX   /* `complete` of an operation with an unknown outcome */
+#define LINEAR_BUDGET_DEFAULT 1000000    /* configurations; each takes about 120 bytes as a rule, 350 at most */
+#define LINEAR_BUDGET_PER_OP  32         /* configurations that callers add to a default budget for each operation */
+#define LINEAR_ANY_STATE      UINT64_MAX /* see `needs` */
+#define LINEAR_STATES_MAX     64         /* states listed per failure */
 
 struct linear_op {
-  size_t invoke;   /* position of the invocation in the history */
-  size_t complete; /* position of the completion, or LINEAR_NEVER */
-  uint64_t key;    /* the object, for models with several */
-  int f;           /* function; the model defines f, a and b. Operations of an object with equal f, a and b have the same effect. */
-  uint64_t a, b;   /* arguments or results */
+  size_t invoke;     /* position of the invocation in the history */
+  size_t complete;   /* position of the completion, or LINEAR_NEVER */
+  uint64_t key;      /* the object, for models with several */
+  int f;             /* function; the model defines f, a and b. Operations of an object with equal f, a and b have the same effect. */
+  bool is_read_only; /* it changes no state in which it is possible. Optional; saves much of the search. */
+  uint64_t a, b;     /* arguments or results */
+};
+
+enum linear_verdict {
+  LINEAR_VALID,
+  LINEAR_INVALID,
+  LINEAR_UNKNOWN, /* budget exhausted */
 };
 
 /* The sequential specification of an object. The model chooses the meaning of the 64-bit states; equal states must behave alike. It must
@@ -41,23 +50,27 @@ struct linear_model {
   /* Whether the operation, with its known outcome, is possible in `state`. If so, *next is the state after it. */
   bool (*step)(void *arg, uint64_t state, const struct linear_op *op, uint64_t *next);
 
+  /* Optional: judges the operations of one object without a search, or returns LINEAR_UNKNOWN. With LINEAR_INVALID, *culprit is an
+   * operation up to whose completion the history has no order. */
+  enum linear_verdict (*decide)(uint64_t initial, const struct linear_op *const *ops, size_t op_count, const struct linear_op **culprit);
+
+  /* Optional, for objects like registers, where the state after a change does not depend on the one before: the only state in which the
+   * operation is possible, or LINEAR_ANY_STATE. `step` then takes LINEAR_ANY_STATE too, and allows there what any state allows. This lets
+   * the search look ahead, and refute a history by a part from its middle. */
+  uint64_t (*needs)(const struct linear_op *op);
+
   void *arg; /* borrowed */
 };
 
-enum linear_verdict {
-  LINEAR_VALID,
-  LINEAR_INVALID,
-  LINEAR_UNKNOWN, /* budget exhausted */
-};
-
 /* Why an object is not linearizable: the history up to the completion of `op` has no valid order, but up to the previous completion it has
- * one. All arrays are owned. Operations are indices into the array passed to linear_check. */
+ * one. If the verdict needed no complete search, and that search is long, `states` and `order` are empty, and an earlier operation may be
+ * wrong too. All arrays are owned. Operations are indices into the array passed to linear_check. */
 struct linear_failure {
   uint64_t key;
   size_t op;        /* the operation that fits into no order */
   uint64_t *states; /* possible states of the object when `op` has to take effect, in the order of their discovery */
   size_t state_count;
-  bool states_cut; /* more than LINEAR_STATES_MAX states */
+  bool states_cut; /* there are more states than those listed */
   size_t *window;  /* the operations involved, ascending: `op`, those concurrent with it, and for each state the operation that led to it */
   size_t window_len;
   size_t *order; /* the longest valid order found before the completion of `op` */

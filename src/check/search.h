@@ -19,17 +19,19 @@ struct search_dead_end {
   bool states_cut;
   const struct linear_op **order; /* the longest order; capacity for all operations */
   size_t order_len;
-  size_t done; /* operations with a known outcome in the longest order */
+  size_t order_shared; /* so many operations at the beginning of `order` are those of the current order, and need no copying */
+  size_t done;         /* operations with a known outcome in the longest order */
 };
 
 struct search {
   const struct linear_model *model;
 
-  /* Operations with a known outcome, sorted by invocation, and a linked list of the calls and returns of those not linearized yet, in the
-   * order of the history. */
+  /* Operations with a known outcome, sorted by invocation. The candidates are those that are not linearized and began before the first of
+   * them ends: a linked list, sorted by completion. */
   const struct linear_op **completed;
-  size_t sure_len;
-  struct search_entry *entries; /* entries[0] is the head of the list */
+  uint32_t sure_len;
+  struct search_link *links; /* by operation; links[sure_len] is the head of the list */
+  uint32_t admitted;         /* operations from this one on have not been candidates yet */
 
   /* Operations with an unknown outcome, grouped into classes with the same effect, each sorted by invocation. Only the first operation of a
    * class that is not linearized yet is tried: it began first, and none of them has to end, so the others allow nothing more. */
@@ -52,15 +54,37 @@ struct search {
   struct search_frame *frames; /* stack of the linearized operations, each with the state to restore on backtracking */
   size_t depth;
 
+  struct visited *visited; /* borrowed */
+  uint64_t configurations; /* examined so far */
+  size_t least_left;       /* the least `left` so far */
+  size_t left_at_clear;    /* `left` when `visited` was last cleared */
+
   struct search_dead_end dead_end;
+
+  /* The caller may set `looks_ahead` if the model has `needs`. An order is then given up as soon as it *strands* an operation: it leaves
+   * the state which that one needs, and nothing can bring it back in time. `dead_end` is no explanation then. */
+  bool looks_ahead;
+  const struct linear_op *stranded;      /* the last one at the furthest dead end, or NULL */
+  const struct linear_op *stranded_last; /* the one that completes last, or NULL */
 };
 
-/* Prepares the search. `ops` are all operations of one object, sorted by invocation; borrowed until search_free. */
-void search_init(struct search *s, const struct linear_model *model, const struct linear_op *const *ops, size_t op_count, uint64_t key);
+/* Prepares the search from `state`. `ops` are all operations of one object, sorted by invocation; borrowed until search_free. */
+void search_init(struct search *s, const struct linear_model *model, const struct linear_op *const *ops, size_t op_count, uint64_t state,
+                 struct visited *visited);
 void search_free(struct search *s);
 
-/* Searches until an order is found, all are excluded, or `visited`, which is cleared first, holds `budget` configurations. May be called
- * once per search_init. After LINEAR_INVALID, s->dead_end has the reason. */
-enum linear_verdict search_run(struct search *s, struct visited *visited, uint64_t budget);
+/* In configurations. */
+struct search_limits {
+  uint64_t total;    /* since search_init */
+  uint64_t stored;   /* at one time */
+  uint64_t patience; /* in this call, since the order last grew longer than ever */
+};
+
+/* Searches until an order is found, all are excluded, or a limit is reached. After LINEAR_UNKNOWN, another call goes on. After
+ * LINEAR_INVALID, s->dead_end has the reason. */
+enum linear_verdict search_run(struct search *s, struct search_limits limits);
+
+/* Whether another call of search_run with these limits would do nothing. */
+bool search_is_spent(const struct search *s, struct search_limits limits);
 
 #endif

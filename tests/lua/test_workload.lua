@@ -460,8 +460,8 @@ function T.test_counters()
     )
   end
   local unread = judge("g-counter", adds_and_reads("add", { { 0, "add", 1 }, { 0, "read", 7 } }))
-  lu.assertEquals(unread.valid, true)
-  lu.assertStrContains(unread.text, "warning: no final read was answered")
+  lu.assertEquals(unread.valid, false)
+  lu.assertStrContains(unread.text, "saw 7, possible: 0 to 1")
 end
 
 -- Registers: { process, f, value, invoked at, ended at or nil }, on key 0.

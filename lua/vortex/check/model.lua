@@ -9,7 +9,6 @@ local vortex = require "vortex.core"
 local M = {}
 
 local freeze, thaw, null = core.freeze, core.thaw, vortex.null
-local BUDGET = 200000 -- maximal number of configurations: some seconds, if the model runs for each of them
 
 --- Whether two values have the same meaning as JSON: array marks are ignored, and nil equals null.
 local function same(a, b)
@@ -32,6 +31,7 @@ end
 --- An operation as a model's step receives it.
 ---@class vortex.check.Op
 ---@field f string what was asked for
+---@field key any the member `key` of its invocation, which some stored histories have
 ---@field value any what it was asked with: the value of its invocation
 ---@field type "ok"|"info"|"fail" "info": nobody knows whether it happened; it may have, here
 ---@field result any the value of its "ok" event
@@ -45,6 +45,8 @@ Op.__index = Op
 function Op:returned(value)
   return self.type == "info" or (self.type == "ok" and same(self.result, value))
 end
+
+M.same = same
 
 -- Assigns numbers from 0 up to texts, and finds the texts by number.
 local function new_numbers()
@@ -62,7 +64,7 @@ end
 
 -- Operations with equal texts have equal effects.
 local function text_of(op)
-  local parts = { op.type, op.f, freeze(op.value, "value"), freeze(op.result, "result"), freeze(op.error, "error") }
+  local parts = { op.type, op.f, freeze(op.key, "key"), freeze(op.value, "value"), freeze(op.result, "result"), freeze(op.error, "error") }
   return table.concat(parts, "\0")
 end
 
@@ -78,7 +80,7 @@ local function operations(model, history, opts)
     if outcome == "fail" and not (model.failures and opts.failed == "observed") then
       return nil
     end
-    local op = { f = invocation.f, value = invocation.value, type = outcome }
+    local op = { f = invocation.f, key = invocation.key, value = invocation.value, type = outcome }
     if outcome == "ok" then
       op.result = completion.value
     elseif outcome == "fail" then
@@ -94,7 +96,7 @@ local function operations(model, history, opts)
       end
       key = key_number(freeze(value, "key"))
     end
-    return key, effect
+    return key, effect, model.read_only and model.read_only[op.f]
   end
 
   return ops, keys, read
@@ -185,7 +187,7 @@ end
 function M.linearizable(model, history, opts)
   local ops, keys, read = operations(model, history, opts)
   local init, step, values = transitions(model, ops, keys)
-  local result = core.search(history, { budget = opts.budget or BUDGET, read = read, init = init, step = step })
+  local result = core.search(history, { budget = opts.budget, read = read, init = init, step = step })
   local function key_of(id)
     return model.key and thaw(keys[id]) or nil
   end

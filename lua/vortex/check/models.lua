@@ -1,22 +1,43 @@
 --- Models of common objects for vortex.check.linearizable, to use directly or as examples.
+local core = require "vortex.check.core"
+local same = require("vortex.check.model").same
 local null = require("vortex.core").null
 
 local M = {}
 
---- A register: read; write (a value); cas (from and to). Values are compared by `==`.
+--- A register: read; write (a value); cas (from and to).
 ---@type vortex.Model
 M.register = {
   failures = true,
+  read_only = { read = true },
   init = null,
   step = function(value, op)
-    if op.f == "read" then
+    if op.type == "fail" then
+      return not (op.f == "cas" and core.is_mismatch(op.error) and same(value, op.value[1]))
+    elseif op.f == "read" then
       return op:returned(value)
     elseif op.f == "write" then
-      return op.type ~= "fail", op.value
-    elseif op.type == "fail" then
-      return value ~= op.value[1] -- otherwise the cas would have succeeded
+      return true, op.value
     end
-    return value == op.value[1], op.value[2]
+    return same(value, op.value[1]), op.value[2]
+  end,
+}
+
+--- Strings by the `key` of the operation, empty at first: get; put (a string); append (a string).
+---@type vortex.Model
+M.strings = {
+  read_only = { get = true },
+  init = "",
+  key = function(op)
+    return op.key or null
+  end,
+  step = function(text, op)
+    if op.f == "get" then
+      return op:returned(text) or (text == "" and op:returned(nil))
+    elseif type(op.value) ~= "string" then
+      error(("the value of a %s is not a string"):format(op.f), 0)
+    end
+    return true, op.f == "append" and text .. op.value or op.value
   end,
 }
 
@@ -33,6 +54,16 @@ M.queue = {
   end,
 }
 
+-- An order of all values: by type; numbers and strings as usual, others by their encoding.
+local function precedes(a, b)
+  if type(a) ~= type(b) then
+    return type(a) < type(b)
+  elseif type(a) == "number" or type(a) == "string" then
+    return a < b
+  end
+  return core.freeze(a, "value") < core.freeze(b, "value")
+end
+
 --- A bag: like a queue, but remove returns any of its values.
 ---@type vortex.Model
 M.bag = {
@@ -40,7 +71,7 @@ M.bag = {
   step = function(bag, op)
     if op.f == "add" then
       bag[#bag + 1] = op.value
-      table.sort(bag) -- sorted, so that equal bags are equal states
+      table.sort(bag, precedes) -- sorted, so that equal bags are equal states
       return true
     end
     local after = {}
@@ -69,6 +100,7 @@ M.lock = {
 ---@return vortex.Model
 function M.bank(balances)
   return {
+    read_only = { read = true },
     init = balances,
     step = function(accounts, op)
       if op.f == "read" then

@@ -5,14 +5,15 @@
 --- Two facts prove that. Either a write of another value began after they had ended, and ended before the operation began. Or a process
 --- read, before the operation began, a value whose writes all began after they had ended.
 local core = require "vortex.core"
-local history_pairs = require "vortex.lab.history_pairs"
 local format = require "vortex.lab.format"
+local order = require "vortex.order"
 
 local M = {}
 
 local null = core.null
 local WINDOW = 10 -- maximal number of operations shown
 local STATES_SHOWN = 8
+local NEAR = 20000 -- events before the failure in which witnesses are looked for
 
 local function same(a, b)
   return (a == b and math.type(a) == math.type(b)) or (type(a) == "table" and type(b) == "table" and core.encode(a) == core.encode(b))
@@ -36,31 +37,65 @@ local function effect(op, value, answer)
     op.saw = answer
   end
   if op.outcome == "fail" then
-    op.writes = nil
+    op.writes, op.failed_to_write = nil, op.writes
   end
   op.argument = value
 end
 
--- The operations on the failed operation's key, in the order of their invocations. Times are positions in the history.
-local function operations(history, key, keyed)
-  local completion, ops, by_position = history_pairs.completions(history), {}, {}
-  for i, event in ipairs(history) do
-    if event.type == "invoke" and (not keyed or same(event.value[1], key)) then
-      local finish = completion[i]
-      local done = finish and history[finish]
-      local op = {
-        position = i,
-        event = event,
-        done = done,
-        f = event.f,
-        outcome = done and done.type or "info",
-        start = i,
-        finish = done and done.type ~= "info" and finish or math.huge,
-      }
-      effect(op, proper(event.value, keyed), done and done.type == "ok" and proper(done.value, keyed) or nil)
-      ops[#ops + 1] = op
-      by_position[i] = op
+local function operation(history, start, finish, keyed)
+  local event, done = history[start], history[finish]
+  local outcome = done and done.type or "info"
+  local op = { event = event, done = done, f = event.f, outcome = outcome, start = start }
+  op.finish = outcome ~= "info" and finish or math.huge
+  effect(op, proper(event.value, keyed), outcome == "ok" and proper(done.value, keyed) or nil)
+  return op
+end
+
+local function completion(history, start)
+  local process = history[start].process
+  for i = start + 1, #history do
+    if history[i].process == process then
+      return i
     end
+  end
+end
+
+-- The operations on the key that may matter to `failed`, in the order of their invocations. Times are positions in the history. Of those
+-- that ended long before it, only the last attempt of each outcome to write its value is kept: a history may have millions.
+local function operations(history, failed, key, keyed)
+  local by_position, last, starts, invocations = {}, {}, {}, {}
+  local function keep(start, finish)
+    by_position[start] = operation(history, start, finish, keyed)
+  end
+  for i = 1, math.min(#history, failed.finish + NEAR) do
+    local event = history[i]
+    local process = event.process
+    local start = starts[process]
+    if event.type == "invoke" and process ~= "nemesis" and (not keyed or same(event.value[1], key)) then
+      starts[process], invocations[process] = i, event
+    elseif start then
+      local invoked = invocations[process]
+      starts[process], invocations[process] = nil, nil
+      if i >= failed.start - NEAR or event.type == "info" then
+        keep(start, i)
+      elseif invoked.f ~= "read" then
+        local value = proper(invoked.value, keyed)
+        if same(invoked.f == "cas" and value[2] or value, failed.saw) then
+          last[event.type] = { start, i }
+        end
+      end
+    end
+  end
+  for _, start in pairs(starts) do -- order-free
+    keep(start, completion(history, start))
+  end
+  for _, positions in pairs(last) do -- order-free
+    keep(positions[1], positions[2])
+  end
+  by_position[failed.start] = failed
+  local ops = {}
+  for _, op in order.sorted_pairs(by_position) do
+    ops[#ops + 1] = op
   end
   return ops, by_position
 end
@@ -115,14 +150,21 @@ local function saw_later_value(ops, other, ended)
 end
 
 local function observer(ops, op, ended)
-  local found
-  for _, other in ipairs(ops) do
+  for i = #ops, 1, -1 do
+    local other = ops[i]
     local saw_other = other.saw ~= nil and other.saw ~= null and not same(other.saw, op.saw)
-    if saw_other and other.finish < op.start and saw_later_value(ops, other, ended) then
-      found = other
+    if saw_other and other.finish < op.start and other.finish > ended and saw_later_value(ops, other, ended) then
+      return other
     end
   end
-  return found
+end
+
+local function failed_writer(ops, op)
+  for i = #ops, 1, -1 do
+    if ops[i].start < op.finish and same(ops[i].failed_to_write, op.saw) then
+      return ops[i]
+    end
+  end
 end
 
 local function what_it_saw(op)
@@ -145,12 +187,16 @@ local function list_of(states, cut)
 end
 
 -- Returns the sentence of the proof, and the operations mentioned in it.
-local function prove(ops, op, failure, test)
+local function prove(ops, op, failure, test, initial)
   local name = name_of(op, test)
   if op.saw ~= nil then
     local value = format.value(op.saw)
     local ended, writer = last_end(ops, op.saw, op)
-    if not writer and op.saw ~= null then
+    if not writer and op.saw ~= null and not same(op.saw, initial) then
+      local failed = failed_writer(ops, op)
+      if failed then
+        return ("%s %s, but %s had failed"):format(name, what_it_saw(op), name_of(failed, test, true)), { failed }
+      end
       return ("%s %s, but nobody had written %s"):format(name, what_it_saw(op), value), {}
     end
     local other = overwriter(ops, op, ended)
@@ -158,11 +204,14 @@ local function prove(ops, op, failure, test)
       local form = "%s began after %s had ended, and no write of %s happened in between"
       return form:format(name, name_of(other, test, true), value), { other, writer }
     end
-    other = observer(ops, op, ended)
+    other = op.start <= NEAR and observer(ops, op, ended) -- it needs all writes
     if other then
       local form = "%s began after %s had ended, which saw a value that was written after all writes of %s"
       return form:format(name, name_of(other, test, true), value), { other, writer }
     end
+  end
+  if failure.states_cut and #failure.states == 0 then
+    return ("no order fits the operations up to the end of %s"):format(name), {}
   end
   local possible = list_of(failure.states or {}, failure.states_cut)
   return ("no order has a place for %s: before it the value can only be %s"):format(name, possible), {}
@@ -195,7 +244,7 @@ local function window(failure, by_position, op, witnesses)
   for _, witness in ipairs(witnesses) do
     want(witness)
   end
-  local positions = { table.unpack(failure.ops) }
+  local positions = table.move(failure.ops, 1, #failure.ops, 1, {})
   table.sort(positions, function(a, b)
     return a > b
   end)
@@ -231,12 +280,13 @@ end
 ---@param keyed boolean
 ---@param test vortex.workload.Test
 ---@param lines string[]
+---@param initial any the register's first value
 ---@return string sentence
 ---@return integer[] events
-function M.explain(history, failure, keyed, test, lines)
-  local ops, by_position = operations(history, failure.key, keyed)
-  local op = by_position[failure.op]
-  local sentence, witnesses = prove(ops, op, failure, test)
+function M.explain(history, failure, keyed, test, lines, initial)
+  local op = operation(history, failure.op, completion(history, failure.op), keyed)
+  local ops, by_position = operations(history, op, failure.key, keyed)
+  local sentence, witnesses = prove(ops, op, failure, test, initial)
   if keyed then
     sentence = ("key %s is not linearizable: %s"):format(format.value(failure.key), sentence)
   else

@@ -2,6 +2,7 @@
 local check = require "vortex.check"
 local schema = require "vortex.schema"
 local format = require "vortex.lab.format"
+local history_pairs = require "vortex.lab.history_pairs"
 
 local M = {}
 
@@ -66,17 +67,66 @@ local function possible(ranges)
   return table.concat(parts, ", ")
 end
 
+-- Finds the first read that the adds begun before its end cannot explain, and the first that misses an add which had been acknowledged
+-- before its beginning. Returns the number of reads, and these two with their bounds.
+local function check_bounds(history)
+  local begun, acked = { up = 0, down = 0 }, { up = 0, down = 0 } -- sums by sign
+  local completion, open, count, stale = history_pairs.completions(history), {}, 0, nil
+  for i, event in ipairs(history) do
+    local process, value = event.process, event.value
+    if event.f == "add" and event.type == "invoke" then
+      local sign, done = value < 0 and "down" or "up", history[completion[i]]
+      open[process] = value
+      begun[sign] = begun[sign] + (done and done.type == "fail" and 0 or value)
+    elseif event.f == "add" and event.type == "ok" then
+      local sign = open[process] < 0 and "down" or "up"
+      acked[sign] = acked[sign] + open[process]
+    elseif event.f == "read" and event.type == "invoke" then
+      open[process] = { up = acked.up, down = acked.down }
+    elseif event.f == "read" and event.type == "ok" then
+      count = count + 1
+      local low, high = open[process].up + begun.down, open[process].down + begun.up
+      if type(value) ~= "number" or value < begun.down or value > begun.up then
+        return count, { event = event, begun.down, begun.up }
+      elseif value < low or value > high then
+        stale = stale or { event = event, low, high }
+      end
+    end
+  end
+  return count, nil, stale
+end
+
+-- A stale read does not convict: the counter may be eventually consistent, and only a final read would tell.
+local function judge_by_bounds(history, test)
+  local count, wrong, stale = check_bounds(history)
+  local result = { valid = true, reason = "", lines = {}, warnings = {} }
+  local read = wrong or stale
+  if read then
+    local event = read.event
+    local text = "a read by %s at %s ms saw %s, possible: %s"
+    result.reason = text:format(format.who(event.process, test), format.ms(event.time), format.value(event.value), possible { read })
+    result.valid, result.kind, result.events = false, "out-of-bounds", { event.index }
+    if not wrong and not test.strict then
+      result.valid, result.reason = "unknown", "no final read shows whether the counter caught up: " .. result.reason
+    end
+  elseif count == 0 then
+    result.valid, result.reason = "unknown", "no read was answered, so no value of the counter was judged"
+  else
+    result.summary = { { "counter", ("no final read; %s within bounds"):format(format.plural(count, "read", "reads")) } }
+  end
+  return result
+end
+
 local function judge(history, test)
   local found = check.counter(history)
-  local warnings = {}
   if #found.reads == 0 then
-    warnings[1] = "no final read was answered, so no value of the counter was judged"
+    return judge_by_bounds(history, test)
   end
   if found.valid == true then
-    return { valid = true, reason = "", lines = {}, warnings = warnings }
+    return { valid = true, reason = "", lines = {}, warnings = {} }
   elseif found.valid == "unknown" then
     local reason = "too many adds are of unknown outcome to say what the final reads may see"
-    return { valid = "unknown", reason = reason, lines = {}, warnings = warnings }
+    return { valid = "unknown", reason = reason, lines = {}, warnings = {} }
   end
   local sum, unsure, least, greatest = sums(history)
   local lines = { ("the acknowledged adds make %s"):format(format.count(sum)) }
@@ -106,7 +156,7 @@ local function judge(history, test)
     possible(found.ranges)
   )
   lines = format.shorten(lines, #found.wrong + 1)
-  return { valid = false, kind = "wrong-sum", reason = reason, events = shown, lines = lines, warnings = warnings }
+  return { valid = false, kind = "wrong-sum", reason = reason, events = shown, lines = lines, warnings = {} }
 end
 
 --- Creates the workload of a counter with additions from `least` to 4.

@@ -5,6 +5,7 @@
 --- old one.
 local check = require "vortex.check"
 local core = require "vortex.core"
+local format = require "vortex.lab.format"
 local register_explain = require "vortex.lab.register_explain"
 local schema = require "vortex.schema"
 
@@ -96,7 +97,7 @@ end
 -- Whether values are pairs of key and value. A stored history may be of a single register, with plain values.
 local function is_keyed(history)
   for _, event in ipairs(history) do
-    if event.type == "invoke" then
+    if event.type == "invoke" and event.process ~= "nemesis" then
       local value = event.value
       if event.f == "cas" then
         return is_pair(value) and is_pair(value[2])
@@ -110,9 +111,17 @@ end
 local TOLD = 2
 
 function M.check(history, test)
+  if test.strings then
+    return require("vortex.check.strings").linearizable(history, test)
+  end
   local keyed = is_keyed(history)
-  local found = check.cas_register(history, { keyed = keyed, failed = test.failed or "dropped" })
+  local opts = { keyed = keyed, failed = test.failed, initial = test.initial, infer_initial = test.infer_initial }
+  local found = check.cas_register(history, opts)
   local result = { valid = found.valid, reason = "", lines = {}, warnings = {} }
+  if found.initial ~= nil then
+    local text = "%s was seen before anybody wrote it, and is taken for a first value (--initial states it)"
+    result.warnings[1] = text:format(format.value(found.initial))
+  end
   if found.valid == false then
     result.kind = "nonlinearizable"
     for i, failure in ipairs(found.failures) do
@@ -120,14 +129,14 @@ function M.check(history, test)
         result.lines[#result.lines + 1] = ("%d more keys are not linearizable"):format(#found.failures - TOLD)
         break
       end
-      local sentence, events = register_explain.explain(history, failure, keyed, test, result.lines)
+      local sentence, events = register_explain.explain(history, failure, keyed, test, result.lines, found.initial or test.initial)
       if i == 1 then
         result.reason, result.events = sentence, events
       end
     end
   elseif found.valid == "unknown" then
-    local keys = core.encode(core.array(found.unknown))
-    result.reason = ("the search for an order gave up on keys %s: too much happened at once"):format(keys)
+    local keys = keyed and " on keys " .. core.encode(core.array(found.unknown)) or ""
+    result.reason = ("the search for an order gave up%s: too much happened at once"):format(keys)
   end
   return result
 end

@@ -35,23 +35,25 @@ end
 local function kind_of(value)
   if type(value) == "table" then
     return core.is_array(value) and "array" or "object"
+  elseif type(value) == "string" and #value > 19 and value:find "^%-?%d+N$" then
+    return "number" -- beyond 64 bits, as stored histories are read
   end
   return value ~= core.null and type(value) or nil
 end
 
 local function collect(history)
   local given, order, kinds, count = {}, {}, {}, {}
-  for _, event in ipairs(history) do
+  local first = {} -- positions by id
+  for i, event in ipairs(history) do
     if event.type == "ok" and event.f == "generate" then
       local id = mark(event.value)
-      local events = given[id]
-      if not events then
-        given[id] = event
-      elseif events.type then
-        given[id] = { events, event }
+      if not first[id] then
+        first[id] = i
+      elseif not given[id] then
+        given[id] = { history[first[id]], event }
         order[#order + 1] = id
       else
-        events[#events + 1] = event
+        table.insert(given[id], event)
       end
       local kind = kind_of(event.value)
       if kind and not count[kind] then

@@ -177,6 +177,7 @@ int checkers_open(lua_State *L)
 {
   static const luaL_Reg functions[] = {
       {"cas_register", checkers_cas_register},
+      {"is_mismatch", checkers_is_mismatch},
       {"search", checkers_search},
       {"freeze", checkers_freeze},
       {"thaw", checkers_thaw},

@@ -248,7 +248,7 @@ static void read_history(struct checkers_walk *w)
     if (w->pending[i].is_open) {
       w->place = w->pending[i].place;
       w->process = w->pending[i].process;
-      lua_rawgeti(w->L, CHECKERS_HISTORY, (lua_Integer)w->place);
+      lua_geti(w->L, CHECKERS_HISTORY, (lua_Integer)w->place);
       lua_replace(w->L, CHECKERS_EVENT);
       read_operation(w, checkers_f(w), KAFKA_INFO, &w->pending[i], w->length + 1 + i);
     }

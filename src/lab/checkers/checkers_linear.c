@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/error.h"
 #include "base/memory.h"
 #include "check/cas_register.h"
 #include "lab/checkers/checkers_walk.h"
@@ -16,13 +17,13 @@ enum {
 struct linear_options {
   bool is_keyed;
   bool observes_failed;
-  uint64_t budget;
+  bool infers_initial;
 };
 
-uint64_t checkers_budget(lua_State *L)
+uint64_t checkers_budget(lua_State *L, size_t base, size_t op_count)
 {
   lua_getfield(L, CHECKERS_OPTIONS, "budget");
-  lua_Integer budget = lua_isnil(L, -1) ? LINEAR_BUDGET_DEFAULT : lua_tointeger(L, -1);
+  lua_Integer budget = lua_isnil(L, -1) ? (lua_Integer)(base + op_count * LINEAR_BUDGET_PER_OP) : lua_tointeger(L, -1);
   if (budget < 1) {
     luaL_error(L, "budget must be an integer of at least 1, not %s", luaL_tolstring(L, -1, NULL));
   }
@@ -40,8 +41,34 @@ static void read_options(lua_State *L, struct linear_options *o)
   if (!o->observes_failed && (failed == NULL || strcmp(failed, "dropped") != 0)) {
     luaL_error(L, "failed must be \"dropped\" or \"observed\", not %s", luaL_tolstring(L, -1, NULL));
   }
-  lua_pop(L, 2);
-  o->budget = checkers_budget(L);
+  lua_getfield(L, CHECKERS_OPTIONS, "infer_initial");
+  o->infers_initial = lua_toboolean(L, -1);
+  lua_pop(L, 3);
+}
+
+/* Pops the error of a failed cas. Returns whether the comparison was the reason: the error says so, or there is none. */
+static bool pop_is_mismatch(lua_State *L)
+{
+  static const char *const words[] = {"precondition", "mismatch", "compare failed", "compare-failed", "cas-failed"};
+  bool is_mismatch = field_is_null(L, -1);
+  if (lua_istable(L, -1)) {
+    lua_rawgeti(L, -1, 1); /* the name before the text */
+    lua_remove(L, -2);
+  }
+  is_mismatch = is_mismatch || lua_tointeger(L, -1) == error_protocol_code(ERROR_PRECONDITION_FAILED);
+  for (size_t i = 0; i < sizeof words / sizeof *words && lua_type(L, -1) == LUA_TSTRING; i++) {
+    is_mismatch = is_mismatch || strcasestr(lua_tostring(L, -1), words[i]) != NULL;
+  }
+  lua_pop(L, 1);
+  return is_mismatch;
+}
+
+/* Lua: is_mismatch(error) -> boolean */
+int checkers_is_mismatch(lua_State *L)
+{
+  lua_settop(L, 1);
+  lua_pushboolean(L, pop_is_mismatch(L));
+  return 1;
 }
 
 /* Pushes the value of the current event without its key. *key is the number of the key, or 0 if the history is not keyed. */
@@ -107,10 +134,11 @@ static void read_completion(struct checkers_walk *w, const struct linear_options
     lua_pop(w->L, 1);
   } else if (w->type == CHECKERS_FAIL && op->f == CAS_REGISTER_CAS && o->observes_failed) {
     op->complete = w->place;
-    op->f = CAS_REGISTER_FAILED_CAS;
+    lua_getfield(w->L, CHECKERS_EVENT, "error");
+    op->f = pop_is_mismatch(w->L) ? CAS_REGISTER_FAILED_CAS : DROPPED;
     op->b = 0;
   } else if (w->type == CHECKERS_FAIL) {
-    op->f = DROPPED;
+    op->f = op->f == CAS_REGISTER_WRITE ? CAS_REGISTER_FAILED_WRITE : DROPPED;
   }
 }
 
@@ -120,7 +148,8 @@ static size_t compact(struct linear_op *ops, size_t count)
   size_t kept = 0;
   for (size_t i = 0; i < count; i++) {
     bool is_crashed_read = ops[i].f == CAS_REGISTER_READ && ops[i].complete == LINEAR_NEVER;
-    if (ops[i].f != DROPPED && !is_crashed_read) {
+    if (ops[i].f != DROPPED && ops[i].f != CAS_REGISTER_FAILED_WRITE && !is_crashed_read) {
+      ops[i].is_read_only = !cas_register_writes(&ops[i]);
       ops[kept++] = ops[i];
     }
   }
@@ -211,10 +240,17 @@ int checkers_cas_register(lua_State *L)
       read_completion(w, &o, &w->ops[w->op]);
     }
   }
+  uint64_t budget = checkers_budget(L, LINEAR_BUDGET_DEFAULT, w->op_count);
+  bool is_inferred = o.infers_initial && cas_register_infer(&initial, w->ops, w->op_count) != NULL;
   size_t op_count = compact(w->ops, w->op_count);
   struct linear_model model = cas_register_model(&initial, o.is_keyed);
-  linear_check(&model, w->ops, op_count, o.budget, &w->linear);
+  linear_check(&model, w->ops, op_count, budget, &w->linear);
+  map_free(&initial.inferred);
   checkers_push_linear(w, o.is_keyed, op_count);
+  if (is_inferred) {
+    checkers_push_value(w, initial.initial);
+    lua_setfield(L, -2, "initial");
+  }
   checkers_end(w);
   return 1;
 }

@@ -17,6 +17,10 @@ enum {
   ERROR, /* first error raised by a function of the model; nil = none. All later steps are refused then, which soon ends the search. */
 };
 
+/* The default budget, in configurations. The model may run for each of them, so a short history is given up after some seconds. */
+#define BUDGET_MIN    200000
+#define BUDGET_PER_OP 512
+
 #define REFUSED ((void *)(uintptr_t)1) /* cached result of an impossible step; otherwise the next state plus two */
 
 static void take_function(lua_State *L, const char *name)
@@ -84,16 +88,17 @@ static size_t describe(struct checkers_walk *w)
     lua_pushvalue(L, READ);
     lua_pushinteger(L, (lua_Integer)op->invoke);
     lua_pushinteger(L, op->complete == LINEAR_NEVER ? 0 : (lua_Integer)op->complete);
-    lua_call(L, 2, 2);
-    if (!lua_isnil(L, -2)) {
+    lua_call(L, 2, 3);
+    if (!lua_isnil(L, -3)) {
       w->ops[kept++] = (struct linear_op){
           .invoke = op->invoke,
           .complete = op->f == CHECKERS_INFO ? LINEAR_NEVER : op->complete,
-          .key = (uint64_t)lua_tointeger(L, -2),
-          .a = (uint64_t)lua_tointeger(L, -1),
+          .key = (uint64_t)lua_tointeger(L, -3),
+          .a = (uint64_t)lua_tointeger(L, -2),
+          .is_read_only = lua_toboolean(L, -1),
       };
     }
-    lua_pop(L, 2);
+    lua_pop(L, 3);
   }
   return kept;
 }
@@ -106,7 +111,6 @@ int checkers_search(lua_State *L)
   take_function(L, "init");
   take_function(L, "step");
   lua_pushnil(L);
-  uint64_t budget = checkers_budget(L);
   while (checkers_next(w)) {
     w->ops = memory_grow(w->ops, &w->ops_cap, w->op_count, sizeof *w->ops);
     struct linear_op *op = &w->ops[w->op];
@@ -119,7 +123,9 @@ int checkers_search(lua_State *L)
   }
   size_t op_count = describe(w);
   struct linear_model model = {.key = key_of, .init = init, .step = step, .arg = w};
-  linear_check(&model, w->ops, op_count, budget, &w->linear);
+  size_t base = BUDGET_MIN + BUDGET_PER_OP * op_count;
+  linear_check(&model, w->ops, op_count, checkers_budget(L, base < LINEAR_BUDGET_DEFAULT ? base : LINEAR_BUDGET_DEFAULT, op_count),
+               &w->linear);
   if (!lua_isnil(L, ERROR)) {
     lua_pushvalue(L, ERROR);
     return lua_error(L);

@@ -58,7 +58,7 @@ static int l_gc(lua_State *L)
 
 struct checkers_walk *checkers_begin(lua_State *L)
 {
-  luaL_checktype(L, CHECKERS_HISTORY, LUA_TTABLE);
+  luaL_argexpected(L, lua_istable(L, CHECKERS_HISTORY) || lua_type(L, CHECKERS_HISTORY) == LUA_TUSERDATA, CHECKERS_HISTORY, "table");
   if (lua_isnoneornil(L, CHECKERS_OPTIONS)) {
     lua_settop(L, CHECKERS_HISTORY);
     lua_newtable(L);
@@ -82,7 +82,7 @@ struct checkers_walk *checkers_begin(lua_State *L)
     lua_pushstring(L, field_names[i]);
   }
   assert(lua_gettop(L) == CHECKERS_TOP);
-  w->length = lua_rawlen(L, CHECKERS_HISTORY);
+  w->length = (size_t)luaL_len(L, CHECKERS_HISTORY);
   return w;
 }
 
@@ -196,7 +196,7 @@ bool checkers_next(struct checkers_walk *w)
   lua_State *L = w->L;
   while (w->place < w->length) {
     w->place++;
-    lua_rawgeti(L, CHECKERS_HISTORY, (lua_Integer)w->place);
+    lua_geti(L, CHECKERS_HISTORY, (lua_Integer)w->place);
     lua_replace(L, CHECKERS_EVENT);
     if (!lua_istable(L, CHECKERS_EVENT)) {
       checkers_fail(w, "a %s, not an event", luaL_typename(L, CHECKERS_EVENT));

@@ -144,6 +144,7 @@ void checkers_set_quantiles(lua_State *L, const char *name, int64_t *numbers, si
 
 /* Functions of the module that are in other files. */
 int checkers_cas_register(lua_State *L);
+int checkers_is_mismatch(lua_State *L);
 int checkers_search(lua_State *L);
 int checkers_freeze(lua_State *L);
 int checkers_thaw(lua_State *L);
@@ -151,8 +152,9 @@ int checkers_set_full(lua_State *L);
 int checkers_kafka(lua_State *L);
 int checkers_transactions(lua_State *L);
 
-/* Shared by both linearizability checks: read the option `budget`, and push w->linear as a table. */
-uint64_t checkers_budget(lua_State *L);
+/* Shared by both linearizability checks: read the option `budget`, whose default grows from `base` with the history, and push w->linear as
+ * a table. */
+uint64_t checkers_budget(lua_State *L, size_t base, size_t op_count);
 void checkers_push_linear(struct checkers_walk *w, bool is_keyed, size_t op_count);
 
 #endif

@@ -3,13 +3,14 @@
 #include "base/prng.h"
 #include "check/cas_register.h"
 #include "check/naive.h"
+#include "check/zones.h"
 #include "test.h"
 
 #define NEVER LINEAR_NEVER
 
 static struct linear_op read_op(size_t invoke, size_t complete, uint64_t a)
 {
-  return (struct linear_op){.invoke = invoke, .complete = complete, .f = CAS_REGISTER_READ, .a = a};
+  return (struct linear_op){.invoke = invoke, .complete = complete, .f = CAS_REGISTER_READ, .is_read_only = true, .a = a};
 }
 
 static struct linear_op write_op(size_t invoke, size_t complete, uint64_t a)
@@ -24,7 +25,7 @@ static struct linear_op cas_op(size_t invoke, size_t complete, uint64_t a, uint6
 
 static struct linear_op failed_op(size_t invoke, size_t complete, uint64_t a)
 {
-  return (struct linear_op){.invoke = invoke, .complete = complete, .f = CAS_REGISTER_FAILED_CAS, .a = a};
+  return (struct linear_op){.invoke = invoke, .complete = complete, .f = CAS_REGISTER_FAILED_CAS, .is_read_only = true, .a = a};
 }
 
 static struct linear_op of_key(uint64_t key, struct linear_op op)
@@ -33,10 +34,12 @@ static struct linear_op of_key(uint64_t key, struct linear_op op)
   return op;
 }
 
+/* By the search alone. */
 static void judge(const struct linear_op *ops, size_t count, bool keyed, uint64_t budget, struct linear_result *r)
 {
   struct cas_register initial = {0};
   struct linear_model model = cas_register_model(&initial, keyed);
+  model.decide = NULL;
   linear_check(&model, ops, count, budget, r);
 }
 
@@ -277,13 +280,14 @@ TEST(agrees_with_all_orders_of_four_operations)
 /* ---- random histories ---- */
 
 /* A history as `processes` clients would make it on one register that really is one: every operation takes effect between its invocation
- * and its completion; the outcome of some is lost. Returns how many operations there are. */
+ * and its completion; the outcome of some is lost. `values` 0 = no value is written twice, and no cas fails. Returns how many operations
+ * there are. */
 static size_t simulate(struct prng *p, struct linear_op *ops, size_t count, size_t processes, uint64_t values, unsigned lost_of_100)
 {
   struct {
     size_t op; /* plus one; 0 = idle */
     bool happened;
-  } client[32] = {0};
+  } client[64] = {0};
   uint64_t value = 0;
   size_t begun = 0;
   for (size_t place = 0; place < 1000000; place++) {
@@ -300,19 +304,20 @@ static size_t simulate(struct prng *p, struct linear_op *ops, size_t count, size
     } else if (op == NULL) {
       static const int kinds[] = {CAS_REGISTER_READ, CAS_REGISTER_WRITE, CAS_REGISTER_CAS};
       ops[begun] = (struct linear_op){.invoke = place, .complete = NEVER, .f = kinds[prng_below(p, 3)]};
-      ops[begun].a = 1 + prng_below(p, values);
-      ops[begun].b = 1 + prng_below(p, values);
+      ops[begun].a = 1 + (values == 0 ? begun : prng_below(p, values));
+      ops[begun].b = 1 + (values == 0 ? begun : prng_below(p, values));
       client[c].op = ++begun;
       client[c].happened = false;
     } else if (!client[c].happened) {
-      if (op->f == CAS_REGISTER_READ) {
+      if (op->f == CAS_REGISTER_READ || (op->f == CAS_REGISTER_CAS && values == 0)) {
         op->a = value;
       } else if (op->f == CAS_REGISTER_CAS && op->a != value) {
         op->f = CAS_REGISTER_FAILED_CAS;
       }
-      if (op->f == CAS_REGISTER_FAILED_CAS || op->f == CAS_REGISTER_READ) {
+      if (op->f != CAS_REGISTER_CAS) {
         op->b = 0;
       }
+      op->is_read_only = !cas_register_writes(op);
       naive_step(op, &value);
       client[c].happened = true;
     } else {
@@ -370,6 +375,75 @@ TEST(a_value_out_of_nowhere_is_always_found)
     assert_int_equal(r.failures[0].op, at);
     linear_result_free(&r);
   }
+}
+
+/* ---- shortcuts against the plain search ---- */
+
+/* Lets some reads and cas operations expect another value below `values`. */
+static void spoil(struct prng *p, struct linear_op *ops, size_t count, uint64_t values)
+{
+  for (uint64_t n = prng_below(p, 3); n > 0; n--) {
+    struct linear_op *op = &ops[prng_below(p, count)];
+    op->a = op->f == CAS_REGISTER_WRITE ? op->a : prng_below(p, values);
+    op->is_read_only = !cas_register_writes(op);
+  }
+}
+
+TEST(zones_agree_with_the_search)
+{
+  struct prng p;
+  prng_init(&p, 19);
+  size_t verdicts[3] = {0};
+  for (int i = 0; i < 40000; i++) {
+    struct linear_op ops[16];
+    const struct linear_op *pointers[16];
+    uint64_t values = i % 4 == 0 ? 12 : 0;
+    size_t count = simulate(&p, ops, 2 + prng_below(&p, 15), 1 + prng_below(&p, 7), values, (unsigned)prng_below(&p, 40));
+    spoil(&p, ops, count, count + 1);
+    for (size_t k = 0; k < count; k++) {
+      pointers[k] = &ops[k];
+    }
+    const struct linear_op *culprit;
+    enum linear_verdict verdict = zones_decide(0, pointers, count, &culprit);
+    struct linear_result r;
+    judge(ops, count, false, LINEAR_BUDGET_DEFAULT, &r);
+    if (values == 0 || verdict != LINEAR_UNKNOWN) {
+      assert_int_equal(verdict, r.verdict);
+    }
+    if (values == 0 && verdict == LINEAR_INVALID) {
+      assert_ptr_equal(culprit, &ops[r.failures[0].op]);
+    }
+    verdicts[verdict]++;
+    linear_result_free(&r);
+  }
+  assert_true(verdicts[LINEAR_VALID] > 10000 && verdicts[LINEAR_INVALID] > 10000 && verdicts[LINEAR_UNKNOWN] > 1000);
+}
+
+/* A small budget ends the search at a dead end that may be none, and excerpts around it are tried. */
+TEST(excerpts_refute_only_what_the_search_refutes)
+{
+  struct prng p;
+  prng_init(&p, 20);
+  struct cas_register initial = {0};
+  struct linear_model plain = cas_register_model(&initial, false);
+  plain.decide = NULL;
+  plain.needs = NULL;
+  size_t refuted = 0;
+  for (int i = 0; i < 3000; i++) {
+    struct linear_op ops[60];
+    size_t count = simulate(&p, ops, 60, 2 + prng_below(&p, 6), 4, 3);
+    spoil(&p, ops, count, 5);
+    struct linear_result whole;
+    struct linear_result cut;
+    uint64_t budget = 30 + prng_below(&p, 100);
+    linear_check(&plain, ops, count, LINEAR_BUDGET_DEFAULT, &whole);
+    judge(ops, count, false, budget, &cut);
+    assert_true(cut.verdict == LINEAR_UNKNOWN || cut.verdict == whole.verdict);
+    refuted += cut.verdict == LINEAR_INVALID && whole.configurations > budget;
+    linear_result_free(&whole);
+    linear_result_free(&cut);
+  }
+  assert_true(refuted > 100);
 }
 
 /* ---- effort ---- */

@@ -77,7 +77,7 @@ TEST(linearizable_over_keys)
       "  {0, 'invoke', 'cas', {0, {2, 3}}}, {0, 'info', 'cas', {0, {2, 3}}},\n"
       "  {1, 'invoke', 'read', {0, vortex_null}}, {1, 'ok', 'read', {0, 3}},\n"
       "}\n"
-      "is('{configurations=5 failures={} key_count=1 op_count=4 unknown={} valid=true}', core.cas_register(h, { keyed = true }))\n"
+      "is('{configurations=0 failures={} key_count=1 op_count=4 unknown={} valid=true}', core.cas_register(h, { keyed = true }))\n"
       "h[11].value[2] = 4\n"
       "local r = core.cas_register(h, { keyed = true })\n"
       "is('false', r.valid)\n"
@@ -141,6 +141,7 @@ TEST(linearizable_stops_at_its_budget)
       "list[31] = { 31, 'invoke', 'read', { 'k' } }\n"
       "for i = 1, 30 do list[31 + i] = { i, 'ok', 'write', { 'k', i } } end\n"
       "list[62] = { 31, 'ok', 'read', { 'k', 'x' } }\n"
+      "for i = 63, 64 do list[i] = { i, 'invoke', 'write', { 'k', 'x' } } end\n" /* too late, and twice: it takes a search */
       "local r = core.cas_register(history(list), { keyed = true, budget = 5000 })\n"
       "is('unknown', r.valid)\n"
       "is('{k}', r.unknown)\n"
