@@ -3,20 +3,20 @@
 #include "app/check_command.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <lauxlib.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "app/read_file.h"
-#include "app/suggest.h"
+#include "app/command_line.h"
 #include "base/buf.h"
 #include "lab/history/history.h"
 #include "lab/run/print.h"
 #include "lab/run/sandbox.h"
+#include "script/codec.h"
 #include "script/script.h"
+#include "json/scan.h"
 
 enum {
   STATUS_VALID = 0,
@@ -25,41 +25,12 @@ enum {
   STATUS_BROKEN = 3,
 };
 
-static const char help[] = "Usage: vortex-lua check [options] -w WORKLOAD HISTORY...\n"
-                           "\n"
-                           "Judges stored histories: was what the clients saw correct for this workload?\n"
-                           "\n"
-                           "A history is Jepsen's EDN (.edn), JSON lines (.jsonl, .json) or the text of a Jepsen log (.log);\n"
-                           "of a file with another ending, the first bytes say what it is. In a log, a compare-and-set that\n"
-                           "failed is an observation (the value was another one); in EDN and JSON lines it did not happen.\n"
-                           "\n"
-                           "Options:\n"
-                           "  -w, --workload NAME    what was tested: broadcast, echo, g-counter, g-set, kafka, lin-kv,\n"
-                           "                         pn-counter, txn-list-append, txn-rw-register or unique-ids;\n"
-                           "                         or the file of a workload of your own\n"
-                           "      --consistency-models MODEL,...\n"
-                           "                         what transactions must satisfy (default: strict-serializable)\n"
-                           "  --strict               warnings count as errors\n"
-                           "  --lua-path DIR         take vortex's own Lua files from DIR instead of the binary\n"
-                           "  -h, --help             this text\n"
-                           "\n"
-                           "Of one history, the explanation is printed, and the verdict as the last line; of several, a line\n"
-                           "each: FILE: valid, FILE: invalid: REASON, or FILE: unknown: REASON\n"
-                           "\n"
-                           "Exit status:\n"
-                           "  0  all are valid\n"
-                           "  1  one is invalid\n"
-                           "  2  one could not be decided, and none is invalid\n"
-                           "  3  a file could not be read or judged (the others are all the same), or the command line is wrong\n"
-                           "\n"
-                           "Examples:\n"
-                           "  vortex-lua check -w lin-kv store/lin-kv/latest/history.edn\n"
-                           "  vortex-lua check -w broadcast --strict run-*/history.jsonl\n";
-
 struct check {
   const char *workload;
   const char *consistency_models; /* NULL = the default */
   const char *library;
+  const char *initial; /* JSON; NULL = inferred */
+  bool has_transactions;
   bool strict;
   bool several;
   char **files;
@@ -69,54 +40,53 @@ struct check {
 
 /* ---- the command line ---- */
 
-enum {
-  OPT_CONSISTENCY = 256,
-  OPT_STRICT,
-  OPT_LIBRARY,
-};
-
-static const struct option long_options[] = {
-    {"workload", required_argument, NULL, 'w'}, {"consistency-models", required_argument, NULL, OPT_CONSISTENCY},
-    {"strict", no_argument, NULL, OPT_STRICT},  {"lua-path", required_argument, NULL, OPT_LIBRARY},
-    {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0},
-};
-
-/* -1 = go on; otherwise the exit status. */
-static int parse(struct check *c, int argc, char **argv)
+static bool parse_json(const struct option_row *row, const char *text, void *field)
 {
-  int option;
-  opterr = 0;
-  optind = 1;
-  while ((option = getopt_long(argc, argv, ":w:h", long_options, NULL)) != -1) {
-    switch (option) {
-    case 'h':
-      fputs(help, stdout);
-      return STATUS_VALID;
-    case 'w':
-      c->workload = optarg;
-      break;
-    case OPT_CONSISTENCY:
-      c->consistency_models = optarg;
-      break;
-    case OPT_STRICT:
-      c->strict = true;
-      break;
-    case OPT_LIBRARY:
-      c->library = optarg;
-      break;
-    case ':':
-      lab_print(stderr, "vortex-lua check: %s needs a value", argv[optind - 1]);
-      return STATUS_BROKEN;
-    default:
-      app_report_unknown_option(argv[optind - 1], long_options, "vortex-lua check --help");
-      return STATUS_BROKEN;
-    }
-  }
-  c->files = argv + optind;
-  c->file_count = argc - optind;
-  c->several = c->file_count > 1;
-  return -1;
+  struct json_error error;
+  return json_scan(slice_of(text, strlen(text)), &error) == 0 ? option_text(row, text, field)
+                                                              : app_report_bad_value(row->name, "JSON such as 0, null or '\"text\"'", text);
 }
+
+#define AT(field) offsetof(struct check, field)
+
+static const struct option_row rows[] = {
+    {.help = "Usage: vortex-lua check [options] -w WORKLOAD HISTORY...\n"
+             "\n"
+             "Judges stored histories: was what the clients saw correct for this workload?\n"
+             "\n"
+             "A history is EDN (.edn), JSON (.jsonl, .json), or Jepsen's jepsen.log or history.txt; of a file\n"
+             "with another ending, the first bytes say what it is. In a log, a compare-and-set that failed shows\n"
+             "that the value was another one, unless it names another reason; in EDN and JSON it did not happen.\n"
+             "\n"
+             "Options:"},
+    {"--workload", "NAME", option_text, AT(workload), .letters = "w",
+     .help = "what was tested: broadcast, echo, g-counter, g-set, kafka, lin-kv,\n"
+             "pn-counter, txn-list-append, txn-rw-register or unique-ids;\n"
+             "or the file of a workload of your own"},
+    {"--consistency-models", "MODEL,...", option_text, AT(consistency_models),
+     .help = "what transactions must satisfy (default: strict-serializable)"},
+    {"--initial", "JSON", parse_json, AT(initial), .help = "the first value of lin-kv's registers (default: what the history shows)"},
+    {"--strict", NULL, option_flag, AT(strict), .help = "warnings count as errors"},
+    {"--lua-path", "DIR", option_text, AT(library), .help = "take vortex's own Lua files from DIR instead of the binary"},
+    OPTION_HELP("this text"),
+    {.help = "\n"
+             "Of one history, the explanation is printed, and the verdict as the last line; of several, a line\n"
+             "each: FILE: valid, FILE: invalid: REASON, or FILE: unknown: REASON\n"
+             "\n"
+             "Exit status:\n"
+             "  0  all are valid\n"
+             "  1  one is invalid\n"
+             "  2  one could not be decided, and none is invalid\n"
+             "  3  a file could not be read or judged (the others are all the same), or the command line is wrong\n"
+             "\n"
+             "Examples:\n"
+             "  vortex-lua check -w lin-kv store/lin-kv/latest/history.edn\n"
+             "  vortex-lua check -w broadcast --strict run-*/history.jsonl"},
+    {0},
+};
+
+static const struct command_line command_line = {"vortex-lua check --help", rows, .help_column = 25, .aligns_names = true,
+                                                 .mixes_words = true};
 
 /* ---- Lua ---- */
 
@@ -145,7 +115,6 @@ static int open_nothing(lua_State *L)
 static void open_libraries(lua_State *L, void *arg)
 {
   (void)arg;
-  preload(L, "vortex.history.core", history_open);
   preload(L, "vortex.lab.core", open_nothing);
   sandbox_open(L, NULL); /* a user's workload has the same environment as in a run */
 }
@@ -176,7 +145,9 @@ static int prepare(lua_State *L)
   lua_getfield(L, 2, "find"); /* raises an error with a readable message */
   lua_pushstring(L, c->workload);
   lua_pushstring(L, c->consistency_models); /* nil for NULL */
-  lua_call(L, 2, 0);
+  lua_pushstring(L, c->initial);
+  lua_call(L, 3, 1);
+  c->has_transactions = lua_toboolean(L, -1);
   lua_getfield(L, 2, "judge");
   c->judge_ref = luaL_ref(L, LUA_REGISTRYINDEX);
   return 0;
@@ -184,8 +155,7 @@ static int prepare(lua_State *L)
 
 struct job {
   const struct check *check;
-  const char *file;
-  struct slice text;
+  struct history_file file;
   int status;
 };
 
@@ -202,7 +172,7 @@ static void print_verdict(const struct job *job, lua_State *L, int result)
   const char *reason = lua_tostring(L, -1);
   const char *verdict = job->status == STATUS_VALID ? "valid" : job->status == STATUS_INVALID ? "invalid" : "unknown";
   bool explained = job->status != STATUS_VALID && reason != NULL && *reason != '\0';
-  lab_print(stdout, "%s: %s%s%s", job->file, verdict, explained ? ": " : "", explained ? reason : "");
+  lab_print(stdout, "%s: %s%s%s", job->file.name, verdict, explained ? ": " : "", explained ? reason : "");
   (void)fflush(stdout); /* keeps the order of stdout and stderr; errors are checked at the end */
 }
 
@@ -211,8 +181,7 @@ static int judge(lua_State *L)
 {
   struct job *job = lua_touserdata(L, 1);
   struct buf message = {0};
-  enum history_format format = HISTORY_EDN;
-  if (history_read(L, job->text, job->file, &format, &message) != 0) {
+  if (history_read(L, &job->file, &message) != 0) {
     lab_print(stderr, "vortex-lua check: %.*s", (int)message.len, message.data);
     buf_free(&message);
     return 0;
@@ -224,10 +193,16 @@ static int judge(lua_State *L)
   lua_createtable(L, 0, 3);
   lua_pushstring(L, job->check->consistency_models);
   lua_setfield(L, -2, "consistency_models");
-  lua_pushstring(L, format == HISTORY_LOG ? "observed" : "dropped");
+  lua_pushstring(L, job->file.format == HISTORY_LOG ? "observed" : "dropped");
   lua_setfield(L, -2, "failed");
   lua_pushboolean(L, job->check->strict);
   lua_setfield(L, -2, "strict");
+  if (job->check->initial != NULL) {
+    codec_decode(script_of(L), L, slice_of(job->check->initial, strlen(job->check->initial)));
+    lua_setfield(L, -2, "initial");
+  }
+  lua_pushstring(L, job->file.order == TIME_ORDER_KEPT ? NULL : job->file.order == TIME_ORDER_SORTED ? "sorted" : "guessed");
+  lua_setfield(L, -2, "order");
   lua_call(L, 3, 1);
   int result = lua_gettop(L);
   lua_getfield(L, result, "valid");
@@ -262,31 +237,35 @@ static int worse(int a, int b)
 
 static int judge_file(struct check *c, struct script *s, const char *path)
 {
-  struct buf text = {0};
-  struct job job = {.check = c, .file = path, .status = STATUS_BROKEN};
-  if (!app_read_file(path, HISTORY_SIZE_MAX_BYTES, &text)) {
+  FILE *file = fopen(path, "rb");
+  struct job job = {.check = c, .file = {.file = file, .name = path, .has_transactions = c->has_transactions}, .status = STATUS_BROKEN};
+  if (file == NULL) {
     lab_print(stderr, "vortex-lua check: %s: %s", path, strerror(errno));
   } else {
     struct buf about = {0};
     buf_printf(&about, "%s: cannot be judged: ", path);
     buf_append_char(&about, '\0');
-    job.text = buf_slice(&text);
     if (!call(s, judge, &job, about.data)) {
       job.status = STATUS_BROKEN;
     }
     buf_free(&about);
+    (void)fclose(file);
   }
-  buf_free(&text);
   return job.status;
 }
 
 int app_check(int argc, char **argv)
 {
   struct check c = {0};
-  int status = parse(&c, argc, argv);
-  if (status >= 0) {
-    return status;
+  int status;
+  int rest;
+  enum options_result parsed = command_line_parse(&command_line, &c, argc, argv, &rest);
+  if (parsed != OPTIONS_RUN) {
+    return parsed == OPTIONS_DONE ? STATUS_VALID : STATUS_BROKEN;
   }
+  c.files = argv + rest;
+  c.file_count = argc - rest;
+  c.several = c.file_count > 1;
   struct script *s = script_new(&(struct script_config){
       .path = "check",
       .library = c.library,

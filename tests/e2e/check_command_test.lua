@@ -8,6 +8,7 @@ local process = require "support.process"
 local scratch = require "support.scratch"
 local suite = require "support.suite"
 
+local RECORDED = maelstrom.root .. "/tests/data/histories"
 local PUBLISHED = maelstrom.root .. "/../shared/histories"
 
 local function check(...)
@@ -87,16 +88,19 @@ local function assert_published(files, expected, workload)
   local p = check("-w", workload or "lin-kv", table.unpack(files))
   lu.assertEquals(p.stderr_text, "")
   lu.assertEquals(#p.lines, #files)
-  local wrong, invalid = {}, 0
+  local wrong, invalid, unknown = {}, 0, false
   for i, file in ipairs(files) do
     local word = p.lines[i]:sub(1, #file + 2) == file .. ": " and p.lines[i]:sub(#file + 3):match "^%w+"
     invalid = invalid + (word == "invalid" and 1 or 0)
-    if word ~= (expected(file) and "valid" or "invalid") then
+    local text <close> = assert(io.open(file))
+    local is_vacuous = not text:read("a"):find '[:"]ok' -- Knossos calls these valid
+    unknown = unknown or is_vacuous
+    if word ~= (is_vacuous and "unknown" or expected(file) and "valid" or "invalid") then
       wrong[#wrong + 1] = p.lines[i]
     end
   end
   lu.assertEquals(wrong, {})
-  lu.assertEquals(p.exit_code, invalid > 0 and 1 or 0)
+  lu.assertEquals(p.exit_code, invalid > 0 and 1 or unknown and 2 or 0)
 end
 
 local function assert_etcd_logs(workload)
@@ -140,6 +144,39 @@ function TestPublished.test_all_of_them_valid()
   assert_published(files_below(PUBLISHED .. "/cas-register/good"), function()
     return true
   end)
+end
+
+-- ---- histories of simulated runs (tests/data/histories/record) ----
+
+local TestRecorded = suite.case "TestRecorded"
+
+local function is_named_valid(file)
+  return file:find "/valid%.%a+$" ~= nil
+end
+
+function TestRecorded.test_each_gets_the_verdict_of_its_run()
+  for workload in ("broadcast g-counter kafka lin-kv txn-list-append"):gmatch "%S+" do
+    local files = files_below(RECORDED .. "/" .. workload)
+    lu.assertTrue(#files >= 2, workload)
+    assert_published(files, is_named_valid, workload)
+  end
+end
+
+function TestRecorded.test_a_model_in_lua_agrees()
+  local workload = scratch.script [[
+    local check, models = require "vortex.check", require "vortex.check.models"
+    local function step(state, op)
+      op = setmetatable({ value = op.value[2], result = op.result and op.result[2] }, { __index = op })
+      return models.register.step(state, op)
+    end
+    return {
+      generator = print,
+      check = function(history, test)
+        return check.linearizable({ step = step, key = function(op) return op.value[1] end }, history, test)
+      end,
+    }
+  ]]
+  assert_published(files_below(RECORDED .. "/lin-kv"), is_named_valid, workload)
 end
 
 -- ---- histories made by hand: each workload, valid and wrong in one way ----
@@ -296,6 +333,138 @@ function TestWorkloads.test_transactions_are_judged_by_the_models_that_are_named
   suite.assert_words(word, "fractured-read", "not read-atomic")
 end
 
+--- EDN of operations one after the other, from "f value [-> result]" each; all by one process, and successful.
+local function serial(...)
+  local lines = {}
+  for i, op in ipairs { ... } do
+    local f, value, result = (op .. " -> "):match "^(%S+) (.-) %-> (.-)[-> ]*$"
+    lines[i] = ("0 invoke %s %s\n0 ok %s %s"):format(f, value, f, result ~= "" and result or value)
+  end
+  return edn(table.concat(lines, "\n"))
+end
+
+--- The exit status with these options, and words in the output.
+local function assert_status(expected, workload, text, options, ...)
+  local status, word, explanation = verdict(workload, text, "txt", table.unpack(options))
+  lu.assertEquals(status, expected, text .. explanation .. word)
+  suite.assert_words(explanation .. word, ...)
+end
+
+local function strictly(model)
+  return { "--strict", "--consistency-models", model }
+end
+
+function TestWorkloads.test_versions_of_registers_are_ordered_by_time()
+  local stale = serial("txn [[:w 5 1]]", "txn [[:w 5 2]]", "txn [[:r 5 1]]")
+  assert_status(0, "txn-rw-register", stale, {}, "warning: G-single-process")
+  assert_status(1, "txn-rw-register", stale, strictly "strong-session-serializable", "read 5 as 1, which was there before the 2")
+  assert_status(0, "txn-rw-register", stale, strictly "serializable")
+  local by_another = stale:gsub(":process 0([^\n]*:w 5 2)", ":process 1%1")
+  assert_status(1, "txn-rw-register", by_another, { "--strict" }, "G-single-realtime")
+  assert_status(0, "txn-rw-register", by_another, strictly "strong-session-serializable")
+end
+
+function TestWorkloads.test_every_read_of_a_transaction_counts()
+  local reread = serial("txn [[:w 5 1]]", "txn [[:w 5 2]]", "txn [[:r 5 1] [:r 5 2]]")
+  assert_status(1, "txn-rw-register", reread, strictly "repeatable-read", "G-single")
+  assert_status(0, "txn-rw-register", reread, strictly "read-committed")
+  local circular = serial("txn [[:w 6 1] [:r 5 nil] [:r 5 1]]", "txn [[:w 5 1] [:r 6 1]]")
+  assert_status(0, "txn-rw-register", circular, { "--consistency-models=read-committed" }, "warning: G1c")
+  assert_status(1, "txn-rw-register", circular, strictly "read-committed", "G1c")
+end
+
+function TestWorkloads.test_half_of_a_transaction_of_unknown_outcome()
+  local whole = serial("txn [[:append 5 2] [:append 5 3]]", "txn [[:append 5 1] [:r 5 [2 1]]]")
+  local half = whole:gsub(":ok", ":info", 1)
+  assert_status(0, "txn-list-append", half, strictly "read-uncommitted", "Maelstrom", "would report G0")
+  assert_status(1, "txn-list-append", half, strictly "serializable", "G0")
+  assert_status(1, "txn-list-append", whole, strictly "read-uncommitted", "G0")
+end
+
+function TestWorkloads.test_the_first_value_of_a_register()
+  local from_zero = serial("read nil -> 0", "cas [0 3]", "write 0", "read nil -> 0")
+  assert_status(0, "lin-kv", from_zero, {}, "warning: 0 was seen before anybody wrote it")
+  assert_status(0, "lin-kv", from_zero, { "--strict", "--initial", "0" })
+  assert_status(1, "lin-kv", from_zero, { "--initial", "null" }, "nobody had written 0")
+  assert_status(1, "lin-kv", serial("read nil -> 0", "read nil -> 1"), {}, "read of 1")
+  assert_status(1, "lin-kv", serial("read nil -> 0", "write 1", "read nil -> 0"), {}, "began after the write of 1")
+  assert_status(0, "lin-kv", serial("write [1 0]", "read [2 0]", "read [3 0]"), {})
+  assert_status(0, "lin-kv", serial("read [2 5]", "read [3 6]"), {})
+end
+
+function TestWorkloads.test_a_read_of_a_failed_write_names_it()
+  assert_invalid("lin-kv", serial("write 3", "read nil -> 3"):gsub(":ok", ":fail", 1), { "the write of 3", "had failed" })
+end
+
+function TestWorkloads.test_a_value_that_nobody_wrote_needs_no_search()
+  local lines = {}
+  for n = 1, 60 do
+    lines[n], lines[60 + n] = ("%d invoke write %d"):format(n, n % 5), ("0 invoke read nil\n0 ok read %d"):format(n < 60 and n % 5 or 77)
+  end
+  assert_invalid("lin-kv", edn(table.concat(lines, "\n")), { "nobody had written 77" })
+end
+
+function TestWorkloads.test_what_was_not_looked_at_is_not_valid()
+  assert_unknown("lin-kv", edn "0 invoke write 5\n0 fail write 5")
+  assert_unknown("unique-ids", "[]")
+  assert_unknown("g-counter", serial "add 1")
+end
+
+function TestWorkloads.test_a_counter_without_a_final_read()
+  assert_status(0, "pn-counter", serial("add 3", "add -1", "read nil -> 2"), {}, "1 read within bounds")
+  assert_status(1, "g-counter", serial("add 1", "read nil -> 5", "add 4"), {}, "saw 5, possible: 0 to 1")
+  assert_status(2, "g-counter", serial("add 1", "read nil -> 0"), {}, "caught up")
+  assert_status(1, "g-counter", serial("add 1", "read nil -> 0"), { "--strict" }, "saw 0, possible: 1")
+end
+
+function TestWorkloads.test_ids_beyond_64_bits()
+  assert_valid("unique-ids", serial("generate 18446744073709551614N", "generate 18446744073709551615N", "generate 1"))
+  assert_invalid("unique-ids", serial("generate 18446744073709551614N", "generate 18446744073709551614"), { "more than once" })
+end
+
+function TestWorkloads.test_models_work_on_objects()
+  local source = [[return { generator = print, check = function(history)
+    return require("vortex.check").linearizable(require("vortex.check.models").%s, history) end }]]
+  local bag, register = scratch.script(source:format "bag"), scratch.script(source:format "register")
+  assert_valid(bag, serial("add {:job 1}", "add {:job 2}", "add 3", "remove nil -> {:job 2}"))
+  assert_invalid(bag, serial("add {:job 1}", "add {:job 2}", "remove nil -> {:job 3}"), { "remove" })
+  assert_valid(register, serial("write {:a 1}", "cas [{:a 1} {:a 2}]", "read nil -> {:a 2}"))
+end
+
+function TestWorkloads.test_keys_in_a_member()
+  assert_valid("lin-kv", serial("write 3 :key :x", "write 4 :key :y", "read nil :key :x -> 3"))
+  assert_invalid("lin-kv", serial("put 3 :key :x", "put 4 :key :y", "get 4 :key :x"), { 'key "x"', "read of 4" })
+  local strings = serial('put "a" :key 1', 'append "b" :key 1', 'get "" :key 2', 'get "ab" :key 1')
+  assert_valid("lin-kv", strings)
+  assert_invalid("lin-kv", strings:gsub('"ab"', '"a"'), { "key 1", "get" })
+end
+
+function TestWorkloads.test_transactions_of_other_tools()
+  local stale = serial("txn [[:append 1 1]]", "txn [[:r 1 nil]]")
+  for _, form in ipairs { { ":f :txn", "" }, { ":txn", ":read" }, { ":process 0", "" } } do
+    assert_invalid("txn-list-append", stale:gsub(form[1], form[2]), { "G-single" })
+  end
+  local ends = stale:gsub("{[^\n]*:invoke[^\n]*\n", "")
+  assert_status(1, "txn-list-append", ends, {}, "G-single-process")
+  ends = ends:gsub(":process 0", "")
+  assert_status(0, "txn-list-append", ends, strictly "serializable")
+  assert_status(2, "txn-list-append", ends, {}, "when transactions began")
+  assert_status(2, "txn-list-append", ends, strictly "strong-session-serializable", "which process")
+end
+
+function TestWorkloads.test_fifty_clients_on_one_register()
+  local write = dofile(maelstrom.root .. "/tests/bench/register_history.lua")
+  for _, values in ipairs { 5, 0 } do
+    for status = 0, 1 do
+      local file = store("", "jsonl")
+      write(file, { count = 12000, clients = 50, values = values, stale = status == 1 })
+      local p = check("-w", "lin-kv", file)
+      lu.assertEquals(p.exit_code, status, p:about())
+      suite.assert_words(p.lines[#p.lines], status == 1 and "began after the write" or "valid")
+    end
+  end
+end
+
 -- ---- notations ----
 
 local TestNotations = suite.case "TestNotations"
@@ -328,6 +497,29 @@ function TestNotations.test_what_a_failed_means()
   assert_invalid("lin-kv", log_lines, { "cas" }, "txt")
 end
 
+function TestNotations.test_a_cas_that_failed_for_another_reason()
+  local log = written_as("%d\t:%s\t:%s\t%s"):sub(1, -2)
+  assert_valid("lin-kv", log .. '\t[:temporarily-unavailable "not a leader"]', "txt")
+  assert_valid("lin-kv", log .. "\tCan't reach {address=n1]", "txt")
+  assert_invalid("lin-kv", log .. "\t[:precondition-failed expected 1, but had 3]", { "cas" }, "txt")
+end
+
+function TestNotations.test_joined_files_are_put_in_order()
+  for _, form in ipairs { "{:time %d :process %d :type :%s :f :%s :value %d}\n", "2024-01-01 00:00:00,%03d a.b: %d :%s :%s %d\n" } do
+    local function op(who, from, to, f, value)
+      return form:format(from, who, "invoke", f, value) .. form:format(to, who, "ok", f, value)
+    end
+    local writer = op(0, 1, 2, "write", 1) .. op(0, 5, 6, "write", 2)
+    assert_status(0, "lin-kv", writer .. op(1, 3, 4, "read", 1), {}, "order", "by the times")
+    assert_status(1, "lin-kv", writer .. op(1, 3, 4, "read", 2), {})
+    assert_status(0, "lin-kv", writer .. op(1, 3, 5, "read", 2), {}) -- equal times overlap
+    assert_status(2, "lin-kv", writer .. op(0, 6, 7, "read", 2) .. op(1, 3, 6, "read", 1) .. op(1, 6, 7, "read", 1), {}, "too coarse")
+    local p = check("-w", "lin-kv", store(writer .. writer, "txt"))
+    lu.assertEquals(p.exit_code, 3)
+    suite.assert_words(p.stderr_text, "the time of process 0 goes back at operation 4")
+  end
+end
+
 function TestNotations.test_strict_makes_errors_of_warnings()
   local never_added = set_history("broadcast", "[1 2 3]")
   local status, word, explanation = verdict("broadcast", never_added)
@@ -343,7 +535,7 @@ end
 local TestFiles = suite.case "TestFiles"
 
 local VALID = edn "0 invoke write 1\n0 ok write 1"
-local INVALID = edn "0 invoke read nil\n0 ok read 1"
+local INVALID = edn "0 invoke write 2\n0 ok write 2\n0 invoke read nil\n0 ok read 1"
 
 function TestFiles.test_a_line_each_and_the_worst_status()
   local valid, invalid = store(VALID), store(INVALID)
@@ -389,7 +581,7 @@ function TestFiles.test_garbage_says_where()
   assert_refused(store "\127ELF\2\1\1\0\0\0", ":1:1: ", "byte 0x7f")
   assert_refused(store(VALID .. "]"), ":3:1: ", "nothing expected")
   assert_refused(store(VALID:sub(1, -10)), ":2:2: ", "never closed")
-  assert_refused(store "{:process 0 :type :invoke :f :write :value 1/3}", ":1:44: ", "a ratio")
+  assert_refused(store "{:process 0 :type :invoke :f :write :value 1/x}", ":1:44: ", "not a number")
   assert_refused(store "{:process 0 :type :done :f :write :value 1}", ":1:1: ", '"done"')
   assert_refused(store('{"process":0,"type":"invoke","f":"read"}\n{"process":0,', "jsonl"), ":2:14: ", "unexpected end")
   assert_refused(store "[[]]", ":1:2: ", "an operation (a map) expected")
@@ -457,6 +649,8 @@ function TestOptions.test_wrong_options()
   assert_usage(misspelt, "--consistency-models", '"serialisable"', "did you mean serializable")
   assert_usage({ "--workload" }, "--workload", "value")
   assert_usage({ "-w", "lin-kv", "--strikt", file }, "--strikt", "--strict")
+  assert_usage({ "-w", "lin-kv", "--initial", "zero", file }, "--initial", "JSON", "zero")
+  assert_usage({ "-w", "echo", "--initial", "0", file }, "--initial", "lin-kv")
   assert_usage({ "-x", file }, "-x")
 end
 

@@ -1,5 +1,5 @@
 /* Stored histories in each notation: whatever the bytes, reading ends, leaves the stack as it was, and either gives a sequence of complete
- * events or says why not, at a place in the text. */
+ * events or says why not, at a place in the text. The size of the chunks that are read makes no difference. */
 #include <lauxlib.h>
 #include <string.h>
 
@@ -31,42 +31,42 @@ static void check_event(lua_State *L)
   lua_pop(L, 6);
 }
 
-static void read_as(const char *name, struct slice text)
+/* Appends the number of events to `out`, or the message. */
+static void read_as(struct history_file file, struct buf *out)
 {
   lua_State *L = script_lua(script());
-  struct buf message = {0};
-  enum history_format format;
-  if (history_read(L, text, name, &format, &message) == 0) {
-    CHECK(lua_gettop(L) == 1 && message.len == 0);
-    for (lua_Integer i = 1; lua_rawgeti(L, 1, i) != LUA_TNIL; i++) {
+  CHECK(fseek(file.file, 0, SEEK_SET) == 0);
+  if (history_read(L, &file, out) == 0) {
+    CHECK(lua_gettop(L) == 1 && out->len == 0);
+    for (lua_Integer i = 1; lua_geti(L, 1, i) != LUA_TNIL; i++) {
       check_event(L);
       lua_pop(L, 1);
     }
-    lua_pushcfunction(L, history_open);
-    CHECK(lua_pcall(L, 0, 1, 0) == LUA_OK);
-    lua_getfield(L, -1, "keyed");
-    lua_pushvalue(L, 1);
-    CHECK(lua_pcall(L, 1, 1, 0) == LUA_OK || strstr(lua_tostring(L, -1), "either all reads") != NULL);
+    buf_printf(out, "%lld", (long long)luaL_len(L, 1));
   } else {
     CHECK(lua_gettop(L) == 0);
-    CHECK(message.len > strlen(name) && memcmp(message.data, name, strlen(name)) == 0);
-    CHECK(memchr(message.data, '\n', message.len) == NULL);
+    CHECK(out->len > strlen(file.name) && memcmp(out->data, file.name, strlen(file.name)) == 0);
+    CHECK(memchr(out->data, '\n', out->len) == NULL);
   }
   lua_settop(L, 0);
-  buf_free(&message);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
   static const char *const names[] = {"x.edn", "x.log", "x.jsonl", "x"};
-  char *copy = malloc(size + 1); /* the byte behind the text that reading wants, and no more */
-  if (size > 0) {
-    memcpy(copy, data, size);
+  if (size == 0) {
+    return 0; /* fmemopen may refuse it */
   }
-  copy[size] = '\0';
+  FILE *file = fmemopen((void *)(uintptr_t)data, size, "rb");
   for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-    read_as(names[i], slice_of(copy, size));
+    struct buf whole = {0};
+    struct buf chunked = {0};
+    read_as((struct history_file){.file = file, .name = names[i], .chunk_bytes = size + 4}, &whole);
+    read_as((struct history_file){.file = file, .name = names[i], .chunk_bytes = 4 + size % 61}, &chunked);
+    CHECK(slice_equal(buf_slice(&whole), buf_slice(&chunked)));
+    buf_free(&whole);
+    buf_free(&chunked);
   }
-  free(copy);
+  CHECK(fclose(file) == 0);
   return 0;
 }

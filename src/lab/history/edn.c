@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/encoding.h"
 #include "json/read.h"
 
 /* Stores a failure in *r. Returns false. */
@@ -48,7 +49,7 @@ static bool is_space(char c)
 /* Whether a byte can be part of a symbol, keyword or number. All non-ASCII bytes can. */
 static bool is_constituent(char c)
 {
-  return is_letter(c) || is_digit(c) || (unsigned char)c >= 0x80 || (c != '\0' && strchr(".*+!-_?$%&=<>/:#'|", c) != NULL);
+  return is_letter(c) || is_digit(c) || (unsigned char)c >= 0x80 || (c > ' ' && c != ',' && strchr(".*+!-_?$%&=<>/:#'|@", c) != NULL);
 }
 
 /* End of the token that begins at `at`. */
@@ -60,30 +61,15 @@ static const char *token_end(const struct edn_reader *r, const char *at)
   return at;
 }
 
-/* ---- strings and characters ---- */
-
-static void append_utf8(struct buf *out, uint32_t c)
+/* Pushes the text up to `end` as it is written: a value that Lua has no type for. Equal values are printed alike. */
+static bool push_verbatim(struct edn_reader *r, const char *end)
 {
-  if (c >= 0xd800 && c <= 0xdfff) { /* an unpaired surrogate */
-    c = 0xfffd;
-  }
-  if (c < 0x80) {
-    buf_append_char(out, (char)c);
-    return;
-  }
-  if (c < 0x800) {
-    buf_append_char(out, (char)(0xc0 | c >> 6));
-  } else {
-    if (c < 0x10000) {
-      buf_append_char(out, (char)(0xe0 | c >> 12));
-    } else {
-      buf_append_char(out, (char)(0xf0 | c >> 18));
-      buf_append_char(out, (char)(0x80 | (c >> 12 & 0x3f)));
-    }
-    buf_append_char(out, (char)(0x80 | (c >> 6 & 0x3f)));
-  }
-  buf_append_char(out, (char)(0x80 | (c & 0x3f)));
+  lua_pushlstring(r->L, r->at, (size_t)(end - r->at));
+  r->at = end;
+  return true;
 }
+
+/* ---- strings and characters ---- */
 
 /* Parses exactly `n` digits of base 8 or 16 at `at`. Returns false if there are fewer. */
 static bool digits(const struct edn_reader *r, const char *at, int n, unsigned base, uint32_t *out)
@@ -118,7 +104,7 @@ static bool unicode_escape(struct edn_reader *r)
     r->at += 6;
     high = 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
   }
-  append_utf8(&r->text, high);
+  encoding_append_character(&r->text, high);
   return true;
 }
 
@@ -171,7 +157,7 @@ static bool push_character(struct edn_reader *r, const char *end, uint32_t c)
 {
   r->at = end;
   buf_clear(&r->text);
-  append_utf8(&r->text, c);
+  encoding_append_character(&r->text, c);
   lua_pushlstring(r->L, r->text.data, r->text.len);
   return true;
 }
@@ -184,7 +170,7 @@ static bool character(struct edn_reader *r)
     char c;
   } names[] = {{"newline", '\n'}, {"space", ' '}, {"tab", '\t'}, {"return", '\r'}, {"backspace", '\b'}, {"formfeed", '\f'}};
   const char *begin = r->at + 1;
-  if (begin == r->end || is_space(*begin)) {
+  if (begin == r->end || (is_space(*begin) && *begin != ',')) {
     return fail(r, r->at, "a character expected behind the backslash");
   }
   const char *one = begin + 1; /* behind the first character */
@@ -221,7 +207,7 @@ static const char *digits_end(const char *at, const char *end)
 }
 
 /* `token` is a number without its sign '+' and its suffix: a JSON number. */
-static bool push_number(struct edn_reader *r, const char *begin, struct slice token, bool whole)
+static bool push_number(struct edn_reader *r, struct slice token, bool whole)
 {
   int64_t integer;
   double real;
@@ -234,7 +220,10 @@ static bool push_number(struct edn_reader *r, const char *begin, struct slice to
     return true;
   }
   if (whole) {
-    return fail(r, begin, "an integer that does not fit 64 bits");
+    lua_pushlstring(r->L, token.ptr, token.len);
+    lua_pushliteral(r->L, "N");
+    lua_concat(r->L, 2);
+    return true;
   }
   lua_pushnumber(r->L, real);
   return true;
@@ -252,8 +241,8 @@ static bool number(struct edn_reader *r)
   if (*digit == '0' && at - digit > 1) {
     return fail(r, begin, "a number with a leading zero");
   }
-  if (at < end && *at == '/') {
-    return fail(r, begin, "a ratio: only integers and decimal numbers can be read");
+  if (end - at > 1 && ((*at == '/' && digits_end(at + 1, end) == end) || (*at == 'x' && *digit == '0'))) {
+    return push_verbatim(r, end); /* a ratio, or the address in #object[…] */
   }
   bool whole = true;
   if (at < end && *at == '.') {
@@ -281,7 +270,7 @@ static bool number(struct edn_reader *r)
     return fail(r, begin, "not a number: %.*s", end - begin > 40 ? 40 : (int)(end - begin), begin);
   }
   r->at = end;
-  return push_number(r, begin, token, whole && !decimal);
+  return push_number(r, token, whole && !decimal);
 }
 
 /* ---- white space ---- */
@@ -439,6 +428,24 @@ static bool symbolic(struct edn_reader *r)
   return true;
 }
 
+/* #"regular expression", or #<object> of Clojure before 1.7: at the '#'. */
+static bool unreadable(struct edn_reader *r)
+{
+  char open = r->at[1];
+  char close = open == '<' ? '>' : '"';
+  size_t depth = 1;
+  for (const char *at = r->at + 2; at < r->end; at++) {
+    if (*at == '\\' && at + 1 < r->end) {
+      at++;
+    } else if (*at != close) {
+      depth += *at == open;
+    } else if (--depth == 0) {
+      return push_verbatim(r, at + 1);
+    }
+  }
+  return fail(r, r->at, "'#%c' is never closed", open);
+}
+
 /* Parses a form that begins with '#', except a discard. */
 static bool dispatch(struct edn_reader *r, int depth)
 {
@@ -450,6 +457,10 @@ static bool dispatch(struct edn_reader *r, int depth)
   if (r->at < r->end && *r->at == '#') {
     r->at--;
     return symbolic(r);
+  }
+  if (r->at < r->end && (*r->at == '"' || *r->at == '<' || *r->at == '\'')) {
+    r->at--;
+    return begin[1] == '\'' ? symbol(r) : unreadable(r); /* #'name is a var */
   }
   if (r->at == r->end || !(is_letter(*r->at) || *r->at == ':' || (unsigned char)*r->at >= 0x80)) {
     return unexpected(r, "a tag, '{' or '_' behind '#'");
@@ -492,7 +503,7 @@ static bool value(struct edn_reader *r, int depth)
     if (is_digit(c) || ((c == '-' || c == '+') && is_digit(next))) {
       return number(r);
     }
-    return is_constituent(c) && c != '\'' ? symbol(r) : unexpected(r, "a value");
+    return is_constituent(c) && c != '\'' && c != '@' ? symbol(r) : unexpected(r, "a value");
   }
 }
 

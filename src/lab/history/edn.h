@@ -3,14 +3,15 @@
  *   EDN                              Lua
  *   nil                              the light userdata NULL
  *   keyword, symbol, string, char    string; a keyword without its colon
- *   integer, also 12N                integer; an error if it does not fit into 64 bits
+ *   integer, also 12N                integer; beyond 64 bits, a string of its digits and "N"
+ *   1/3, 0x1f, #"a+", #<Object>      string, as written
  *   other number, also 1.5M          float
  *   vector, list, set                table with the array metatable
  *   map                              table; duplicate keys and NaN as a key are errors
  *   #tag form                        the form, without the tag
  *
- * A keyword and a string with the same characters become equal. `#_ form`, comments and commas are white space. Ratios are errors, since
- * Lua has no such numbers, and so are Clojure's extensions to EDN (metadata, quotes, regular expressions, hexadecimal). */
+ * A keyword and a string with the same characters become equal. `#_ form`, comments and commas are white space. Of Clojure's extensions to
+ * EDN, those that its printer writes are read; metadata and quotes are errors. */
 #ifndef VORTEX_LAB_HISTORY_EDN_H
 #define VORTEX_LAB_HISTORY_EDN_H
 

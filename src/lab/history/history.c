@@ -1,7 +1,9 @@
 /* Reads histories. Each format has its reader; all pass their events to add_event(), which checks them and adds the defaults of missing
- * members, so that checkers need not test for malformed events. Also the module for Lua. */
+ * members, so that checkers need not test for malformed events. A parser that fails may only have met the end of the window: it runs again
+ * with more text. */
 #include "lab/history/history.h"
 
+#include <errno.h>
 #include <lauxlib.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -10,21 +12,34 @@
 #include "base/escape.h"
 #include "lab/history/edn.h"
 #include "lab/history/field.h"
+#include "lab/history/log_line.h"
+#include "lab/history/source.h"
 #include "script/codec.h"
 #include "script/script.h"
-#include "json/iter.h"
+#include "json/read.h"
 #include "json/scan.h"
+
+enum {
+  CHUNK_BYTES = 1 << 16,
+  PEEK_BYTES = 128, /* enough to tell the format, or to pass a tag */
+};
 
 struct history_reader {
   lua_State *L;
-  struct slice text;
-  int history;  /* stack index of the sequence of events */
-  int array_mt; /* stack index of the metatable of arrays */
-  lua_Integer count;
+  struct history_file *file;
+  struct source source;
+  struct edn_reader edn;
+  struct buf text; /* scratch */
+  struct packed *packed;
+  int history;           /* stack index of `packed` */
+  int invoked;           /* stack index of a table, for logs: process -> the value of its last invocation */
   bool timed;            /* an event so far had a time in the text */
   lua_Integer last_time; /* time of the previous event, ns */
-  const char *wrong;     /* after a failure: its position in the text; NULL = the text as a whole */
-  char reason[240];      /* after a failure: description */
+  lua_Integer last_index;
+  int64_t log_begin_ns; /* the first time in a log */
+  bool is_placed;       /* after a failure: it is at `place`, and not of the file as a whole */
+  struct source_place place;
+  char reason[240]; /* after a failure: description */
 };
 
 /* ---- events ---- */
@@ -36,14 +51,17 @@ __attribute__((format(printf, 3, 4))) static bool fail(struct history_reader *r,
   va_start(args, format);
   vsnprintf(r->reason, sizeof r->reason, format, args);
   va_end(args);
-  r->wrong = at;
+  r->is_placed = at != NULL;
+  if (at != NULL) {
+    r->place = source_place(&r->source, at);
+  }
   return false;
 }
 
 /* Copies a failure of the EDN parser. Returns false. */
-static bool fail_edn(struct history_reader *r, const struct edn_reader *edn)
+static bool fail_edn(struct history_reader *r)
 {
-  return fail(r, edn->wrong, "%s", edn->reason);
+  return fail(r, r->edn.wrong, "%s", r->edn.reason);
 }
 
 /* Describes a value for a message: the text of a scalar, or the name of the type. */
@@ -70,7 +88,7 @@ static const char *describe(lua_State *L, int index, char out[64])
 }
 
 /* Like the following functions, for the event on top of the stack. */
-static bool check_type(struct history_reader *r, const char *at)
+static bool check_type(struct history_reader *r, const char *at, struct packed_event *event)
 {
   static const char *const types[] = {"invoke", "ok", "fail", "info"};
   char found[64];
@@ -83,63 +101,113 @@ static bool check_type(struct history_reader *r, const char *at)
   if (!known) {
     return fail(r, at, "an operation of type invoke, ok, fail or info expected, not %s", describe(r->L, -1, found));
   }
+  event->is_invocation = strcmp(lua_tostring(r->L, -1), "invoke") == 0;
   lua_pop(r->L, 1);
   return true;
-}
-
-static bool check_process(struct history_reader *r, const char *at)
-{
-  lua_State *L = r->L;
-  char found[64];
-  lua_getfield(L, -1, "process");
-  bool client = lua_isinteger(L, -1) && lua_tointeger(L, -1) >= 0;
-  bool nemesis = lua_type(L, -1) == LUA_TSTRING && strcmp(lua_tostring(L, -1), "nemesis") == 0;
-  if (!client && !nemesis) {
-    return fail(r, at, "an operation whose process is an integer from 0 on, or nemesis, expected, not %s", describe(L, -1, found));
-  }
-  lua_pop(L, 1);
-  return true;
-}
-
-static bool check_f(struct history_reader *r, const char *at)
-{
-  char found[64];
-  if (lua_getfield(r->L, -1, "f") != LUA_TSTRING) {
-    return fail(r, at, "an operation whose f is a name expected, not %s", describe(r->L, -1, found));
-  }
-  lua_pop(r->L, 1);
-  return true;
-}
-
-/* Reads an integer member. Sets it to `otherwise` if it is absent. */
-static bool take_integer(struct history_reader *r, const char *at, const char *field, lua_Integer otherwise, lua_Integer *out)
-{
-  lua_State *L = r->L;
-  char found[64];
-  lua_getfield(L, -1, field);
-  int exact = 1;
-  *out = field_is_null(L, -1) ? otherwise : lua_type(L, -1) == LUA_TNUMBER ? lua_tointegerx(L, -1, &exact) : (exact = 0);
-  if (!exact) {
-    return fail(r, at, "an operation whose %s is an integer expected, not %s", field, describe(L, -1, found));
-  }
-  lua_pop(L, 1);
-  lua_pushinteger(L, *out);
-  lua_setfield(L, -2, field);
-  return true;
-}
-
-static bool take_time(struct history_reader *r, const char *at)
-{
-  lua_getfield(r->L, -1, "time");
-  r->timed = r->timed || !field_is_null(r->L, -1);
-  lua_pop(r->L, 1);
-  return take_integer(r, at, "time", r->timed ? r->last_time : r->count * HISTORY_STEP_NS, &r->last_time);
 }
 
 static void set_absent(lua_State *L, const char *field)
 {
   lua_pushnil(L);
   lua_setfield(L, -2, field);
+}
+
+/* Pushes a member, and returns its type. Null counts as nil, and is removed. */
+static int push_member(lua_State *L, const char *field)
+{
+  int type = lua_getfield(L, -1, field);
+  if (type != LUA_TLIGHTUSERDATA) {
+    return type;
+  }
+  lua_pushnil(L);
+  lua_setfield(L, -3, field);
+  return LUA_TNIL;
+}
+
+static bool check_process(struct history_reader *r, const char *at, struct packed_event *event)
+{
+  lua_State *L = r->L;
+  char found[64];
+  int type = push_member(L, "process");
+  int exact = 0;
+  lua_Integer number = type == LUA_TNUMBER ? lua_tointegerx(L, -1, &exact) : 0;
+  event->process = exact ? number : -1;
+  bool nemesis = type == LUA_TSTRING && strcmp(lua_tostring(L, -1), "nemesis") == 0;
+  if (event->process < 0 && !nemesis && !(type == LUA_TNIL && r->file->has_transactions)) {
+    return fail(r, at, "an operation whose process is an integer from 0 on, or nemesis, expected, not %s", describe(L, -1, found));
+  }
+  bool is_float = exact && !lua_isinteger(L, -1);
+  lua_pop(L, 1);
+  if (is_float) {
+    field_set_integer(L, "process", number);
+  }
+  return true;
+}
+
+static bool check_f(struct history_reader *r, const char *at, const struct packed_event *event)
+{
+  char found[64];
+  int type = push_member(r->L, "f");
+  bool is_txn = type == LUA_TNIL && r->file->has_transactions;
+  if (type != LUA_TSTRING && !is_txn && event->process >= 0) {
+    return fail(r, at, "an operation whose f is a name expected, not %s", describe(r->L, -1, found));
+  }
+  lua_pop(r->L, 1);
+  if (type != LUA_TSTRING) {
+    field_set_text(r->L, "f", is_txn ? SLICE("txn") : SLICE("fault")); /* composed nemeses have vectors there */
+  }
+  return true;
+}
+
+/* Reads an integer member. Returns 1; 0 with *out unchanged if it is absent; -1 on failure. */
+static int take_integer(struct history_reader *r, const char *at, const char *field, lua_Integer *out)
+{
+  char found[64];
+  int type = push_member(r->L, field);
+  int exact = 0;
+  if (type == LUA_TNUMBER) {
+    *out = lua_tointegerx(r->L, -1, &exact);
+  }
+  if (!exact && type != LUA_TNIL) {
+    fail(r, at, "an operation whose %s is an integer expected, not %s", field, describe(r->L, -1, found));
+    return -1;
+  }
+  lua_pop(r->L, 1);
+  return exact;
+}
+
+static bool take_index(struct history_reader *r, const char *at)
+{
+  lua_Integer before = r->last_index;
+  int found = take_integer(r, at, "index", &r->last_index);
+  r->packed->keeps_indices = r->packed->keeps_indices && found > 0 && r->last_index > before;
+  if (r->packed->keeps_indices) {
+    field_set_integer(r->L, "index", r->last_index);
+  }
+  return found >= 0;
+}
+
+static bool take_time(struct history_reader *r, const char *at, struct packed_event *event)
+{
+  int found = take_integer(r, at, "time", &r->last_time);
+  if (found > 0) {
+    r->timed = true;
+    set_absent(r->L, "time");
+  }
+  event->time = r->timed ? r->last_time : (int64_t)r->packed->count * HISTORY_STEP_NS;
+  return found >= 0;
+}
+
+/* Removes a member. Returns whether it was true. */
+static bool take_flag(lua_State *L, const char *field)
+{
+  bool is_there = push_member(L, field) != LUA_TNIL;
+  bool is_set = is_there && lua_toboolean(L, -1);
+  lua_pop(L, 1);
+  if (is_there) {
+    set_absent(L, field);
+  }
+  return is_set;
 }
 
 static void complete_optional(lua_State *L)
@@ -149,219 +217,18 @@ static void complete_optional(lua_State *L)
     lua_setfield(L, -3, "value");
   }
   lua_pop(L, 1);
-  lua_getfield(L, -1, "error");
-  bool no_error = field_is_null(L, -1);
+  push_member(L, "error");
   lua_pop(L, 1);
-  if (no_error) {
-    set_absent(L, "error");
-  }
-  lua_getfield(L, -1, "final");
-  lua_getfield(L, -2, "final?");
-  bool final = (lua_toboolean(L, -1) && !field_is_null(L, -1)) || (lua_toboolean(L, -2) && !field_is_null(L, -2));
-  lua_pop(L, 2);
-  set_absent(L, "final?");
-  set_absent(L, "final");
-  if (final) {
+  bool is_final = take_flag(L, "final?");
+  if (take_flag(L, "final") || is_final) {
     lua_pushboolean(L, 1);
     lua_setfield(L, -2, "final");
   }
 }
 
-/* Pops the table on top of the stack and appends it to the history. `at` is its position in the text. */
-static bool add_event(struct history_reader *r, const char *at)
-{
-  lua_State *L = r->L;
-  lua_Integer index;
-  if (!check_type(r, at) || !check_process(r, at) || !check_f(r, at) || !take_integer(r, at, "index", r->count, &index) ||
-      !take_time(r, at)) {
-    return false;
-  }
-  complete_optional(L);
-  lua_rawseti(L, r->history, ++r->count);
-  return true;
-}
-
-/* ---- JSON: one object per line, or one array of objects ---- */
-
-static bool add_object(struct history_reader *r, struct slice text)
-{
-  if (text.len == 0 || *text.ptr != '{') {
-    return fail(r, text.ptr, "an operation (an object) expected");
-  }
-  codec_decode(script_of(r->L), r->L, text);
-  return add_event(r, text.ptr);
-}
-
-static bool scan(struct history_reader *r, struct slice text)
-{
-  struct json_error error;
-  return json_scan(text, &error) == 0 || fail(r, text.ptr + error.offset, "%s", error.reason);
-}
-
-static bool is_space(char c)
-{
-  return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-/* Removes surrounding white space. */
-static struct slice trim(struct slice text)
-{
-  while (text.len > 0 && is_space(*text.ptr)) {
-    text.ptr++;
-    text.len--;
-  }
-  while (text.len > 0 && is_space(text.ptr[text.len - 1])) {
-    text.len--;
-  }
-  return text;
-}
-
-static bool read_array(struct history_reader *r, struct slice array)
-{
-  struct json_iter it;
-  struct slice element;
-  if (!scan(r, array)) {
-    return false;
-  }
-  json_iter_init(&it, array);
-  while (json_iter_element(&it, &element)) {
-    if (!add_object(r, element)) {
-      return false;
-    }
-  }
-  return true;
-}
-
-static bool read_json(struct history_reader *r)
-{
-  struct slice whole = trim(r->text);
-  if (whole.len > 0 && *whole.ptr == '[') {
-    return read_array(r, whole);
-  }
-  const char *at = whole.ptr;
-  const char *end = at + whole.len;
-  while (at < end) {
-    const char *newline = memchr(at, '\n', (size_t)(end - at));
-    const char *behind = newline != NULL ? newline : end;
-    struct slice line = trim(slice_of(at, (size_t)(behind - at)));
-    if (line.len > 0 && (!scan(r, line) || !add_object(r, line))) {
-      return false;
-    }
-    at = behind + 1;
-  }
-  return r->count > 0 || fail(r, NULL, "no operation in it");
-}
-
-/* ---- EDN ---- */
-
-/* Reads a map and adds it. */
-static bool read_operation(struct history_reader *r, struct edn_reader *edn)
-{
-  const char *at = edn->at;
-  if (edn_read(edn) != 0) {
-    return fail_edn(r, edn);
-  }
-  if (lua_type(r->L, -1) != LUA_TTABLE || lua_getmetatable(r->L, -1)) {
-    return fail(r, at, "an operation (a map) expected");
-  }
-  return add_event(r, at);
-}
-
-/* Reads the operations of a vector or list; edn->at is at its bracket. */
-static bool read_elements(struct history_reader *r, struct edn_reader *edn)
-{
-  const char *open = edn->at++;
-  char close = *open == '[' ? ']' : ')';
-  int more;
-  while ((more = edn_skip(edn)) > 0 && *edn->at != close) {
-    if (!read_operation(r, edn)) {
-      return false;
-    }
-  }
-  if (more < 0) {
-    return fail_edn(r, edn);
-  }
-  if (more == 0) {
-    return fail(r, open, "'%c' is never closed", *open);
-  }
-  edn->at++;
-  more = edn_skip(edn);
-  if (more > 0) {
-    return fail(r, edn->at, "nothing expected behind the end of the history");
-  }
-  return more == 0 || fail_edn(r, edn);
-}
-
-/* Skips the tag of a whole history, as in #jepsen.history.DenseHistory [...]. A tag before a map belongs to the map. */
-static void skip_tag(struct edn_reader *edn)
-{
-  static const char space[] = {' ', ',', '\t', '\r', '\n'};
-  static const char ends_tag[] = {' ', ',', '\t', '\r', '\n', '[', ']', '(', ')', '{', '}', '"', '\0'};
-  const char *at = edn->at;
-  while (at < edn->end && memchr(ends_tag, *at, sizeof ends_tag) == NULL) {
-    at++;
-  }
-  while (at < edn->end && memchr(space, *at, sizeof space) != NULL) {
-    at++;
-  }
-  if (*edn->at == '#' && at - edn->at > 1 && at < edn->end && (*at == '[' || *at == '(')) {
-    edn->at = at;
-  }
-}
-
-static bool read_forms(struct history_reader *r, struct edn_reader *edn)
-{
-  int more = edn_skip(edn);
-  if (more > 0) {
-    skip_tag(edn);
-    if (*edn->at == '[' || *edn->at == '(') {
-      return read_elements(r, edn);
-    }
-  }
-  for (; more > 0; more = edn_skip(edn)) {
-    if (!read_operation(r, edn)) {
-      return false;
-    }
-  }
-  if (more < 0) {
-    return fail_edn(r, edn);
-  }
-  return r->count > 0 || fail(r, NULL, "no operation in it");
-}
-
-static bool read_edn(struct history_reader *r)
-{
-  struct edn_reader edn;
-  edn_init(&edn, r->L, r->text, r->array_mt);
-  bool ok = read_forms(r, &edn);
-  edn_close(&edn);
-  return ok;
-}
-
-/* ---- Jepsen's log, whose lines have operations with EDN values ---- */
-
-#define MARK "jepsen.util"
-
-/* Finds the operation in a log line: after "jepsen.util", spaces and dashes come a process, a tab and the colon of a type. Returns the
- * position of the process, or NULL if the line has no operation. */
-static const char *find_operation(struct slice line)
-{
-  const char *end = line.ptr + line.len;
-  const char *at = memmem(line.ptr, line.len, MARK, sizeof MARK - 1);
-  if (at == NULL) {
-    return NULL;
-  }
-  at += sizeof MARK - 1;
-  while (at < end && (*at == ' ' || *at == '-')) {
-    at++;
-  }
-  const char *tab = memchr(at, '\t', (size_t)(end - at));
-  return tab != NULL && tab > at && memchr(at, ' ', (size_t)(tab - at)) == NULL && end - tab > 1 && tab[1] == ':' ? at : NULL;
-}
-
-/* Completes the client event on top of the stack. For a failed or indeterminate operation, the log has the error in place of the value:
- * moves it to `error`, and takes the value from the invocation. `invoked` is the stack index of a table with the last invoked value of each
- * process. */
+/* Completes the event of a client in a log. `named`: its value is a keyword. For a failed or indeterminate operation, an old log has the
+ * error in place of the value: moves it to `error`, and takes the value from the invocation. `invoked` is the stack index of a table with
+ * the last invoked value of each process. */
 static void complete_client(lua_State *L, int invoked, bool named)
 {
   lua_getfield(L, -1, "type");
@@ -387,83 +254,268 @@ static void complete_client(lua_State *L, int invoked, bool named)
   }
 }
 
-/* Reads the fields of a line into the table on top of the stack. */
-static bool read_fields(struct history_reader *r, struct edn_reader *edn, bool *named)
+/* Pops the table on top of the stack and appends it to the history. `at` is its position in the text. */
+static bool add_event(struct history_reader *r, const char *at, bool named)
 {
-  static const char *const fields[] = {"process", "type", "f", "value", "error"};
-  int more = 1;
-  for (size_t i = 0; i < sizeof fields / sizeof *fields && (more = edn_skip(edn)) > 0; i++) {
-    if (i == 3) {
-      *named = *edn->at == ':';
-    }
-    if (edn_read(edn) != 0) {
-      return fail_edn(r, edn);
-    }
-    lua_setfield(r->L, -2, fields[i]);
-  }
-  if (more > 0) {
-    more = edn_skip(edn);
-  }
-  if (more > 0) {
-    return fail(r, edn->at, "nothing expected behind an operation's error");
-  }
-  return more == 0 || fail_edn(r, edn);
-}
-
-static bool read_line(struct history_reader *r, struct edn_reader *edn, int invoked)
-{
-  lua_State *L = r->L;
-  const char *begin = edn->at;
-  bool named = false;
-  lua_createtable(L, 0, 8);
-  if (!read_fields(r, edn, &named)) {
+  struct packed_event event = {0};
+  if (!check_type(r, at, &event) || !check_process(r, at, &event) || !check_f(r, at, &event) || !take_index(r, at) ||
+      !take_time(r, at, &event)) {
     return false;
   }
-  if (lua_getfield(L, -1, "value") == LUA_TNIL) {
-    return fail(r, begin, "four fields of an operation expected: process, :type, :f and value");
+  complete_optional(r->L);
+  if (r->file->format == HISTORY_LOG && event.process >= 0) {
+    complete_client(r->L, r->invoked, named);
   }
-  lua_pop(L, 1);
-  if (!add_event(r, begin)) {
-    return false;
-  }
-  lua_rawgeti(L, r->history, r->count);
-  lua_getfield(L, -1, "process");
-  bool client = lua_isinteger(L, -1);
-  lua_pop(L, 1);
-  if (client) {
-    complete_client(L, invoked, named);
-  }
-  lua_pop(L, 1);
+  packed_append(r->L, r->history, event);
   return true;
 }
 
-static bool read_log(struct history_reader *r)
+/* Skips a byte-order mark, as each of several joined files may have one. */
+static bool skip_mark(struct source *s)
 {
-  const char *at = r->text.ptr;
-  const char *end = at + r->text.len;
-  bool ok = true;
-  lua_newtable(r->L);
-  int invoked = lua_gettop(r->L);
-  while (ok && at < end) {
-    const char *newline = memchr(at, '\n', (size_t)(end - at));
-    struct slice line = slice_of(at, (size_t)((newline != NULL ? newline : end) - at));
-    const char *operation = find_operation(line);
-    if (operation != NULL) {
-      struct edn_reader edn;
-      edn_init(&edn, r->L, slice_of(operation, (size_t)(line.ptr + line.len - operation)), r->array_mt);
-      ok = read_line(r, &edn, invoked);
-      edn_close(&edn);
-    }
-    at += line.len + 1;
-  }
-  return ok && (r->count > 0 || fail(r, NULL, "no line of it is an operation (INFO  jepsen.util - 0<tab>:invoke<tab>:read<tab>nil)"));
+  bool is_mark = strncmp(s->at, "\xef\xbb\xbf", 3) == 0;
+  s->at += is_mark ? 3 : 0;
+  return is_mark;
 }
 
-/* ---- format ---- */
-
-const char *history_format_name(enum history_format format)
+/* Skips white space. Behind it the window has PEEK_BYTES, or the rest of the file. Returns whether anything follows. */
+static bool peek(struct source *s)
 {
-  return format == HISTORY_EDN ? "edn" : format == HISTORY_LOG ? "log" : "json";
+  do {
+    s->at += strspn(s->at, " \t\n");
+  } while (skip_mark(s) || (s->end - s->at < PEEK_BYTES && source_more(s)));
+  return s->at < s->end;
+}
+
+/* ---- JSON: a sequence of objects, or one array of objects ---- */
+
+/* Rewrites the integers beyond 64 bits as strings, since as floats different ids would be equal. Returns `json` if it has none. */
+static struct slice quote_long_integers(struct slice json, struct buf *out)
+{
+  const char *end = json.ptr + json.len;
+  const char *copied = json.ptr;
+  buf_clear(out);
+  for (const char *at = json.ptr; at < end; at++) {
+    bool plain;
+    if (*at == '"') {
+      at = json_string_end_within(at + 1, end, &plain);
+    } else if (*at == '-' || (*at >= '0' && *at <= '9')) {
+      size_t len = (size_t)(json_scan_number(&(struct json_scanner){.begin = at, .end = end}, at) - at);
+      int64_t integer;
+      double real;
+      if (len > 18 && strspn(at, "-0123456789") == len && json_read_number(slice_of(at, len), &integer, &real) != JSON_INTEGER) {
+        buf_printf(out, "%.*s\"%.*sN\"", (int)(at - copied), copied, (int)len, at);
+        copied = at + len;
+      }
+      at += len - 1;
+    }
+  }
+  if (copied == json.ptr) {
+    return json;
+  }
+  buf_append(out, copied, (size_t)(end - copied));
+  *buf_reserve(out, 1) = '\0';
+  return buf_slice(out);
+}
+
+static bool read_object(struct history_reader *r)
+{
+  struct source *s = &r->source;
+  if (*s->at != '{') {
+    return fail(r, s->at, "an operation (an object) expected");
+  }
+  struct json_scanner scanner;
+  const char *behind;
+  do {
+    scanner = (struct json_scanner){.begin = s->at, .end = s->end};
+    behind = json_scan_value(&scanner, s->at, 0);
+  } while (behind == NULL && scanner.error.offset + PEEK_BYTES > source_rest(s).len && source_more(s));
+  if (behind == NULL) {
+    const char *wrong = s->at + scanner.error.offset;
+    return fail(r, wrong > s->at && wrong[-1] == '\n' ? wrong - 1 : wrong, "%s", scanner.error.reason); /* a cut line is to blame */
+  }
+  struct slice object = slice_of(s->at, (size_t)(behind - s->at));
+  s->at = behind;
+  codec_decode(script_of(r->L), r->L, quote_long_integers(object, &r->text));
+  return add_event(r, object.ptr, false);
+}
+
+static bool read_array(struct history_reader *r)
+{
+  struct source *s = &r->source;
+  do {
+    s->at++;
+    bool is_empty = peek(s) && *s->at == ']' && r->packed->count == 0;
+    if (!is_empty && !read_object(r)) {
+      return false;
+    }
+  } while (peek(s) && *s->at == ',');
+  if (*s->at != ']') {
+    return fail(r, s->at, s->at == s->end ? "unexpected end of text" : "',' or ']' expected");
+  }
+  s->at++;
+  return !peek(s) || fail(r, s->at, "nothing expected behind the end of the history");
+}
+
+static bool read_json(struct history_reader *r)
+{
+  if (*r->source.at == '[') {
+    return read_array(r);
+  }
+  while (peek(&r->source)) {
+    if (!read_object(r)) {
+      return false;
+    }
+  }
+  return r->packed->count > 0 || fail(r, NULL, "no operation in it");
+}
+
+/* ---- EDN ---- */
+
+/* Calls edn_skip or edn_read at the source, and returns its result. r->edn.at is where it ended. */
+static int parse_edn(struct history_reader *r, int (*parse)(struct edn_reader *))
+{
+  int top = lua_gettop(r->L);
+  int result;
+  do {
+    lua_settop(r->L, top);
+    r->edn.at = r->source.at;
+    r->edn.end = r->source.end;
+    result = parse(&r->edn);
+  } while ((result < 0 || r->edn.end - r->edn.at < PEEK_BYTES) && source_more(&r->source));
+  if (result < 0) {
+    fail_edn(r);
+  }
+  return result;
+}
+
+/* Moves to the next form, with the result of edn_skip. */
+static int next_form(struct history_reader *r)
+{
+  int more;
+  do {
+    more = parse_edn(r, edn_skip);
+    r->source.at = r->edn.at;
+  } while (more > 0 && skip_mark(&r->source));
+  return more;
+}
+
+/* Reads a map and adds it. */
+static bool read_operation(struct history_reader *r)
+{
+  if (parse_edn(r, edn_read) != 0) {
+    return false;
+  }
+  const char *at = r->source.at;
+  r->source.at = r->edn.at;
+  if (lua_type(r->L, -1) != LUA_TTABLE || lua_getmetatable(r->L, -1)) {
+    return fail(r, at, "an operation (a map) expected");
+  }
+  return add_event(r, at, false);
+}
+
+/* Reads the operations of a vector or list; the source is at its bracket. */
+static bool read_elements(struct history_reader *r)
+{
+  struct source *s = &r->source;
+  fail(r, s->at, "'%c' is never closed", *s->at); /* in advance, since the bracket will leave the window */
+  char close = *s->at++ == '[' ? ']' : ')';
+  int more;
+  while ((more = next_form(r)) > 0 && *s->at != close) {
+    if (!read_operation(r)) {
+      return false;
+    }
+  }
+  if (more <= 0) {
+    return false;
+  }
+  s->at++;
+  more = next_form(r);
+  return more > 0 ? fail(r, s->at, "nothing expected behind the end of the history") : more == 0;
+}
+
+static bool read_edn(struct history_reader *r)
+{
+  int more = next_form(r);
+  const char *at = r->source.at;
+  if (*at == '#') { /* the tag of a whole history, as in #jepsen.history.DenseHistory [...], or that of a map */
+    at += strcspn(at, " ,\t\n[](){}\"");
+    at += strspn(at, " ,\t\n");
+  }
+  if (more > 0 && (*at == '[' || *at == '(') && at - r->source.at < PEEK_BYTES) {
+    r->source.at = at;
+    return read_elements(r);
+  }
+  for (; more > 0; more = next_form(r)) {
+    if (!read_operation(r)) {
+      return false;
+    }
+  }
+  return more == 0 && (r->packed->count > 0 || fail(r, NULL, "no operation in it"));
+}
+
+/* ---- Jepsen's log, whose lines have operations with EDN values ---- */
+
+/* Sets a field to the rest of the line: as EDN if it is one form, otherwise as text. Errors are printed without quotes. */
+static void read_rest(struct history_reader *r, const char *field)
+{
+  struct slice rest = slice_of(r->edn.at, (size_t)(r->edn.end - r->edn.at));
+  int top = lua_gettop(r->L);
+  if (edn_read(&r->edn) != 0 || edn_skip(&r->edn) != 0) {
+    lua_settop(r->L, top);
+    lua_pushlstring(r->L, rest.ptr, rest.len);
+  }
+  lua_setfield(r->L, -2, field);
+}
+
+/* Reads the fields of a line into the table on top of the stack. */
+static bool read_fields(struct history_reader *r, bool *named)
+{
+  static const char *const fields[] = {"process", "type", "f", "value"};
+  struct edn_reader *edn = &r->edn;
+  const char *begin = edn->at;
+  bool may_have_error = false;
+  for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+    if (edn_skip(edn) <= 0) {
+      return fail(r, begin, "four fields of an operation expected: process, :type, :f and value");
+    }
+    if (i == 3 && *begin == ':') { /* no verdict depends on what the nemesis prints */
+      read_rest(r, "value");
+      return true;
+    }
+    *named = *edn->at == ':';
+    may_have_error = i == 1 ? strncmp(edn->at, ":fail", 5) == 0 || strncmp(edn->at, ":info", 5) == 0 : may_have_error;
+    if (edn_read(edn) != 0) {
+      return fail_edn(r);
+    }
+    lua_setfield(r->L, -2, fields[i]);
+  }
+  edn->at += strspn(edn->at, " \t");
+  if (edn->at < edn->end) {
+    if (!may_have_error && edn->at[-1] != '\t' && *edn->at != ':') {
+      return fail(r, edn->at, "nothing expected behind the value of this operation");
+    }
+    read_rest(r, "error");
+  }
+  return true;
+}
+
+static bool read_line(struct history_reader *r, struct slice line)
+{
+  const char *operation = log_line_operation(line);
+  if (operation == NULL) {
+    return true;
+  }
+  lua_createtable(r->L, 0, 8);
+  int64_t ns;
+  if (log_line_time(slice_of(line.ptr, (size_t)(operation - line.ptr)), &ns)) {
+    r->log_begin_ns = r->timed ? r->log_begin_ns : ns - (int64_t)r->packed->count * HISTORY_STEP_NS;
+    field_set_integer(r->L, "time", ns - r->log_begin_ns);
+  }
+  bool named = false;
+  r->edn.at = operation;
+  r->edn.end = line.ptr + line.len;
+  return read_fields(r, &named) && add_event(r, operation, named);
 }
 
 static bool ends_with(const char *name, const char *ending)
@@ -473,182 +525,99 @@ static bool ends_with(const char *name, const char *ending)
   return n >= m && strcmp(name + n - m, ending) == 0;
 }
 
-/* Guesses the format from the first bytes: brackets followed by a quote are JSON, other brackets, '#' and ';' are EDN. */
-static bool guess(struct slice text, enum history_format *format)
+static bool read_log(struct history_reader *r)
 {
-  size_t i = 0;
-  while (i < text.len && strchr(" \t\r\n", text.ptr[i]) != NULL && text.ptr[i] != '\0') {
-    i++;
-  }
-  char first = i < text.len ? text.ptr[i] : '\0';
-  if (first == '\0' || strchr("[{(#;", first) == NULL) {
-    *format = HISTORY_LOG;
-    return memmem(text.ptr, text.len, "jepsen.util", 11) != NULL;
-  }
-  while (i < text.len && text.ptr[i] != '\0' && strchr(" \t\r\n[{", text.ptr[i]) != NULL) {
-    i++;
-  }
-  *format = i < text.len && text.ptr[i] == '"' ? HISTORY_JSON : HISTORY_EDN;
-  return true;
-}
-
-static bool choose(const char *name, struct slice text, enum history_format *format)
-{
-  static const struct {
-    const char *ending;
-    enum history_format format;
-  } endings[] = {{".edn", HISTORY_EDN}, {".log", HISTORY_LOG}, {".jsonl", HISTORY_JSON}, {".json", HISTORY_JSON}};
-  for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
-    if (ends_with(name, endings[i].ending)) {
-      *format = endings[i].format;
-      return true;
+  struct source *s = &r->source;
+  while (peek(s)) {
+    const char *newline;
+    do {
+      newline = memchr(s->at, '\n', source_rest(s).len);
+    } while (newline == NULL && source_more(s));
+    struct slice line = newline != NULL ? slice_of(s->at, (size_t)(newline - s->at)) : source_rest(s);
+    s->at += line.len;
+    if (!read_line(r, line)) {
+      return false;
     }
   }
-  return guess(text, format);
+  return r->packed->count > 0 ||
+         fail(r, NULL,
+              ends_with(r->file->name, ".log") ? "no line of it is an operation (INFO  jepsen.util - 0<tab>:invoke<tab>:read<tab>nil)"
+                                               : "neither EDN nor JSON nor lines of Jepsen's log");
 }
 
 /* ---- reading ---- */
 
-/* Appends "NAME:LINE:COLUMN: reason"; columns count characters. */
-static void complain(const struct history_reader *r, const char *name, struct buf *message)
+/* By the name; otherwise brackets followed by a quote are JSON, and those followed by what only EDN has are EDN. */
+static enum history_format choose_format(const char *name, struct source *s)
 {
-  buf_append_str(message, name);
-  if (r->wrong != NULL) {
-    size_t line = 1;
-    size_t column = 1;
-    for (const char *p = r->text.ptr; p < r->wrong; p++) {
-      if (*p == '\n') {
-        line++;
-        column = 1;
-      } else {
-        column += ((unsigned char)*p & 0xc0) != 0x80;
-      }
-    }
-    buf_printf(message, ":%zu:%zu", line, column);
+  if (ends_with(name, ".edn")) {
+    return HISTORY_EDN;
+  }
+  const char *inner;
+  do {
+    inner = s->at + strspn(s->at, " ,\t\n[({");
+  } while (inner == s->end && source_more(s));
+  if (ends_with(name, ".jsonl") || ends_with(name, ".json") || (inner > s->at && *inner == '"')) {
+    return HISTORY_JSON;
+  }
+  const char *signs = inner > s->at ? "#;:])" : ends_with(name, ".log") ? "" : "#;";
+  return *inner != '\0' && strchr(signs, *inner) != NULL ? HISTORY_EDN : HISTORY_LOG;
+}
+
+static bool read_file(struct history_reader *r)
+{
+  struct history_file *file = r->file;
+  peek(&r->source);
+  file->format = choose_format(file->name, &r->source);
+  bool ok = file->format == HISTORY_EDN ? read_edn(r) : file->format == HISTORY_LOG ? read_log(r) : read_json(r);
+  if (r->source.error == EFBIG) {
+    return ok && fail(r, NULL, "a line is longer than %u bytes", SOURCE_WINDOW_MAX_BYTES);
+  }
+  if (r->source.error != 0) {
+    return fail(r, NULL, "%s", strerror(r->source.error));
+  }
+  size_t wrong = 0;
+  bool is_ordered = !ok || !r->timed || r->packed->keeps_indices;
+  file->order = is_ordered ? TIME_ORDER_KEPT : time_order_restore(r->packed, file->format == HISTORY_LOG, &wrong);
+  if (file->order == TIME_ORDER_IMPOSSIBLE) {
+    return fail(r, NULL, "the time of process %lld goes back at operation %zu: files that are joined need processes of their own",
+                (long long)r->packed->events[wrong].process, wrong);
+  }
+  return ok;
+}
+
+/* Appends "NAME:LINE:COLUMN: reason". */
+static void complain(const struct history_reader *r, struct buf *message)
+{
+  buf_append_str(message, r->file->name);
+  if (r->is_placed) {
+    buf_printf(message, ":%zu:%zu", r->place.line + 1, r->place.column + 1);
   }
   buf_append_str(message, ": ");
   escape_text(message, slice_of(r->reason, strlen(r->reason)), ESCAPE_IN_LINE); /* it may quote the text */
 }
 
-static bool read_text(struct history_reader *r, const char *name, enum history_format *format)
-{
-  if (r->text.len > HISTORY_SIZE_MAX_BYTES) {
-    return fail(r, NULL, "longer than %u bytes", HISTORY_SIZE_MAX_BYTES);
-  }
-  if (r->text.len >= 3 && memcmp(r->text.ptr, "\xef\xbb\xbf", 3) == 0) { /* a byte order mark */
-    r->text = slice_of(r->text.ptr + 3, r->text.len - 3);
-  }
-  if (!choose(name, r->text, format)) {
-    return fail(r, NULL, "neither EDN nor JSON nor lines of Jepsen's log");
-  }
-  switch (*format) {
-  case HISTORY_EDN:
-    return read_edn(r);
-  case HISTORY_LOG:
-    return read_log(r);
-  default:
-    return read_json(r);
-  }
-}
-
-int history_read(lua_State *L, struct slice text, const char *name, enum history_format *format, struct buf *message)
+int history_read(lua_State *L, struct history_file *file, struct buf *message)
 {
   luaL_checkstack(L, 16, "history");
-  lua_newtable(L);
-  int history = lua_gettop(L);
+  int top = lua_gettop(L);
+  int array_mt = top + 2;
   codec_decode(script_of(L), L, SLICE("[]")); /* to get the codec's metatable for arrays */
   lua_getmetatable(L, -1);
-  struct history_reader r = {.L = L, .text = text, .history = history, .array_mt = history + 2};
-  bool ok = read_text(&r, name, format);
+  struct history_reader r = {
+      .L = L, .file = file, .packed = packed_new(L, array_mt), .history = top + 1, .invoked = top + 3, .last_index = -1};
+  r.packed->keeps_indices = true;
+  lua_replace(L, r.history);
+  lua_newtable(L);
+  source_init(&r.source, file->file, file->chunk_bytes != 0 ? file->chunk_bytes : CHUNK_BYTES);
+  edn_init(&r.edn, L, source_rest(&r.source), array_mt);
+  bool ok = read_file(&r);
   if (!ok) {
-    complain(&r, name, message);
+    complain(&r, message);
   }
-  lua_settop(L, ok ? history : history - 1);
+  edn_close(&r.edn);
+  source_close(&r.source);
+  buf_free(&r.text);
+  lua_settop(L, ok ? r.history : top);
   return ok ? 0 : -1;
-}
-
-/* ---- the module ---- */
-
-/* Lua: read(text, name) -> history, info | nil, message */
-static int l_read(lua_State *L)
-{
-  size_t len;
-  const char *text = luaL_checklstring(L, 1, &len);
-  const char *name = luaL_checkstring(L, 2);
-  struct buf message = {0};
-  enum history_format format = HISTORY_EDN;
-  if (history_read(L, slice_of(text, len), name, &format, &message) != 0) {
-    lua_pushnil(L);
-    lua_pushlstring(L, message.data, message.len);
-    buf_free(&message);
-    return 2;
-  }
-  lua_createtable(L, 0, 2);
-  lua_pushstring(L, history_format_name(format));
-  lua_setfield(L, -2, "format");
-  lua_pushstring(L, format == HISTORY_LOG ? "observed" : "dropped");
-  lua_setfield(L, -2, "failed");
-  return 2;
-}
-
-static bool is_pair(lua_State *L, int index)
-{
-  return lua_istable(L, index) && lua_rawlen(L, index) == 2;
-}
-
-/* Whether the operation on top of the stack has a key. -1 = not the invocation of a read, write or cas. */
-static int has_key(lua_State *L)
-{
-  int top = lua_gettop(L);
-  int keyed = -1;
-  lua_getfield(L, top, "type");
-  lua_getfield(L, top, "f");
-  lua_getfield(L, top, "process");
-  lua_getfield(L, top, "value");
-  const char *type = lua_tostring(L, top + 1);
-  const char *f = lua_tostring(L, top + 2);
-  if (type != NULL && strcmp(type, "invoke") == 0 && f != NULL && lua_isinteger(L, top + 3)) {
-    if (strcmp(f, "read") == 0 || strcmp(f, "write") == 0) {
-      keyed = is_pair(L, top + 4);
-    } else if (strcmp(f, "cas") == 0 && is_pair(L, top + 4)) {
-      lua_rawgeti(L, top + 4, 2);
-      keyed = is_pair(L, -1);
-    }
-  }
-  lua_settop(L, top);
-  return keyed;
-}
-
-/* Lua: keyed(history) -> boolean */
-static int l_keyed(lua_State *L)
-{
-  luaL_checktype(L, 1, LUA_TTABLE);
-  int keyed = -1;
-  lua_Integer n = (lua_Integer)lua_rawlen(L, 1);
-  lua_Integer first = 0;
-  for (lua_Integer i = 1; i <= n; i++) {
-    if (lua_rawgeti(L, 1, i) != LUA_TTABLE) {
-      return luaL_error(L, "keyed: a sequence of events expected");
-    }
-    int this = has_key(L);
-    lua_pop(L, 1);
-    if (this >= 0 && keyed >= 0 && this != keyed) {
-      lua_pushfstring(L, "operation %I has %s and operation %I has %s: either all reads, writes and cas name a key or none", first - 1,
-                      keyed ? "a key" : "no key", i - 1, this ? "one" : "none");
-      return lua_error(L);
-    }
-    if (this >= 0 && keyed < 0) {
-      keyed = this;
-      first = i;
-    }
-  }
-  lua_pushboolean(L, keyed == 1);
-  return 1;
-}
-
-int history_open(lua_State *L)
-{
-  static const luaL_Reg functions[] = {{"read", l_read}, {"keyed", l_keyed}, {NULL, NULL}};
-  luaL_newlib(L, functions);
-  return 1;
 }

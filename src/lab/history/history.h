@@ -1,10 +1,10 @@
 /* Reads stored histories in three formats:
  *   EDN         history.edn of Jepsen: one vector of maps, or a sequence of maps
- *   Jepsen log  only lines with an operation are read: "INFO  jepsen.util - 3<tab>:ok<tab>:read<tab>7"
- *   JSON        one object per line, or one array of objects
+ *   Jepsen log  jepsen.log or history.txt; only lines with an operation are read (lab/history/log_line.h)
+ *   JSON        a sequence of objects, or one array of objects
  *
- * A history is a Lua sequence of events in the order of the text, each a table:
- *   index    integer; by default the 0-based position
+ * A history is a sequence of events (lab/history/packed.h), each a table:
+ *   index    integer; the 0-based position, unless all events have ascending ones
  *   time     integer, ns; by default that of the previous event. As long as no event has a time: HISTORY_STEP_NS after the previous one
  *   process  integer, 0 or more, or "nemesis"
  *   type     "invoke", "ok", "fail" or "info"
@@ -12,17 +12,18 @@
  *   value    any; the light userdata NULL for nil, null or a missing value
  *   error    any; absent for nil, null or a missing error
  *   final    true or absent; in EDN also :final?
- * Other members are copied. Arrays have the metatable of the codec (script/codec.h). */
+ * Other members are copied. Arrays have the metatable of the codec (script/codec.h). An integer beyond 64 bits is a string of its digits
+ * and "N". */
 #ifndef VORTEX_LAB_HISTORY_HISTORY_H
 #define VORTEX_LAB_HISTORY_HISTORY_H
 
 #include <lua.h>
+#include <stdio.h>
 
 #include "base/buf.h"
-#include "base/slice.h"
+#include "lab/history/time_order.h"
 
-#define HISTORY_SIZE_MAX_BYTES (1u << 30)
-#define HISTORY_STEP_NS        1000000 /* between events that have no time */
+#define HISTORY_STEP_NS 1000000 /* between events that have no time */
 
 enum history_format {
   HISTORY_EDN,
@@ -30,23 +31,18 @@ enum history_format {
   HISTORY_JSON,
 };
 
-/* "edn", "log" or "json". Static. Cannot fail. */
-const char *history_format_name(enum history_format format);
+struct history_file {
+  FILE *file;            /* borrowed */
+  const char *name;      /* for messages. Its extension (.edn, .json, .jsonl) determines the format; otherwise the first bytes do. */
+  bool has_transactions; /* `process` may be missing, and `f` is "txn" by default */
+  size_t chunk_bytes;    /* read at a time, at least 4; 0 = a default */
 
-/* Parses a text and pushes the history. `name` appears in messages. Its extension (.edn, .log, .json, .jsonl) determines the format; with
- * another extension, the first bytes do. `text` is borrowed for the call; the byte after it must be readable. L must belong to a script.
- * Returns 0 with *format set, or -1 with "NAME:LINE:COLUMN: reason" appended to *message and nothing pushed: the text is malformed, longer
- * than HISTORY_SIZE_MAX_BYTES, or has no operation (but an empty EDN or JSON array is an empty history). */
-int history_read(lua_State *L, struct slice text, const char *name, enum history_format *format, struct buf *message);
+  enum history_format format; /* these two are results */
+  enum time_order order;
+};
 
-/* A lua_CFunction: the module vortex.history.core.
- *
- *   read(text, name) -> history, { format = "edn"|"log"|"json", failed = "observed"|"dropped" }   or nil, message
- *     failed: the meaning of a failed compare-and-set. In a log it is an observation (the register held another value); in the other
- * formats the operation did not happen. keyed(history) -> boolean Whether the values of read, write and cas include a key, as in
- * jepsen.independent. Only invocations of clients count: a read or write has a key if its value is an array of two, a cas if its value is
- * an array of two whose second element is an array of two. False if there is no such operation. Raises an error if only some operations
- * have a key. */
-int history_open(lua_State *L);
+/* Reads a file and pushes the history. L must belong to a script. Returns 0, or -1 with "NAME:LINE:COLUMN: reason" appended to *message and
+ * nothing pushed: the file is unreadable, is malformed, or has no operation (but an empty EDN or JSON array is an empty history). */
+int history_read(lua_State *L, struct history_file *file, struct buf *message);
 
 #endif

@@ -128,18 +128,22 @@ TEST(test_numbers)
   edn_close(&r);
 }
 
+TEST(test_what_clojure_prints_beyond_edn)
+{
+  assert_json(SLICE("[-3/4 9223372036854775808 -9223372036854775809N]"), "[\"-3/4\",\"9223372036854775808N\",\"-9223372036854775809N\"]");
+  assert_json(SLICE("#object[java.lang.Object 0x5e2c3d18 \"x@5e\"]"), "[\"java.lang.Object\",\"0x5e2c3d18\",\"x@5e\"]");
+  assert_json(SLICE("[#'a/b #<Atom@1 <2>> \\, #\"\\\"+\"]"), "[\"#'a/b\",\"#<Atom@1 <2>>\",\",\",\"#\\\"\\\\\\\"+\\\"\"]");
+}
+
 TEST(test_malformed_numbers)
 {
-  REFUSED("1/2", 0, "a ratio: only integers and decimal numbers can be read");
-  REFUSED("[1 -3/4]", 3, "a ratio: only integers and decimal numbers can be read");
-  REFUSED("9223372036854775808", 0, "an integer that does not fit 64 bits");
-  REFUSED("-9223372036854775809N", 0, "an integer that does not fit 64 bits");
+  REFUSED("1/", 0, "not a number: 1/");
   REFUSED("007", 0, "a number with a leading zero");
   REFUSED("1.", 0, "a digit expected behind the decimal point of a number");
   REFUSED("1.x", 0, "a digit expected behind the decimal point of a number");
   REFUSED("1e", 0, "a digit expected in the exponent of a number");
   REFUSED("1e+", 0, "a digit expected in the exponent of a number");
-  REFUSED("0x1F", 0, "not a number: 0x1F");
+  REFUSED("1x1F", 0, "not a number: 1x1F");
   REFUSED("1.5N", 0, "not a number: 1.5N");
   REFUSED("12ab", 0, "not a number: 12ab");
   REFUSED("1-2", 0, "not a number: 1-2");
@@ -216,7 +220,7 @@ TEST(test_tags_and_discards)
   JSON("{:a #_ 1 2 #_ :b}", "{\"a\":2}");
   JSON("[#_(1 2) #tag 5]", "[5]");
   REFUSED("#", 1, "a tag, '{' or '_' behind '#' expected, but the text ends");
-  REFUSED("#\"regex\"", 1, "a tag, '{' or '_' behind '#' expected, not '\"'");
+  REFUSED("#\"regex", 0, "'#\"' is never closed");
   REFUSED("#tag", 4, "a value expected, but the text ends");
   REFUSED("[#tag]", 5, "a value expected, not ']'");
   REFUSED("[1 #_]", 5, "a value expected, not ']'");

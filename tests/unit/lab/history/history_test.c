@@ -3,23 +3,17 @@
 
 #include <lauxlib.h>
 
+#include "base/prng.h"
 #include "script/codec.h"
 #include "script/script.h"
 #include "test.h"
 
 static struct script *script;
 
-static void open_module(lua_State *L, void *arg)
-{
-  (void)arg;
-  luaL_requiref(L, "vortex.history.core", history_open, 1);
-  lua_setglobal(L, "history");
-}
-
 static int set_up(void **state)
 {
   (void)state;
-  script = script_new(&(struct script_config){.path = "history_test", .open = open_module});
+  script = script_new(&(struct script_config){.path = "history_test"});
   lua_settop(script_lua(script), 0);
   return 0;
 }
@@ -31,43 +25,46 @@ static int tear_down(void **state)
   return 0;
 }
 
+/* Reads a text in chunks of many sizes. Each time, the events as lines, or the message, must be `expected`. Returns the format. */
+static enum history_format assert_read(const char *name, struct slice text, int result, const char *expected)
+{
+  static const size_t chunks[] = {4, 5, 7, 129, 130, 131, 157, 0};
+  lua_State *L = script_lua(script);
+  struct history_file file = {.name = name, .file = tmpfile()};
+  assert_int_equal(fwrite(text.ptr, 1, text.len, file.file), text.len);
+  for (size_t k = 0; k < sizeof chunks / sizeof *chunks; k++) {
+    struct buf out = {0};
+    struct codec_error error;
+    codec_error_init(&error);
+    assert_int_equal(fseek(file.file, 0, SEEK_SET), 0);
+    file.chunk_bytes = chunks[k];
+    int found = history_read(L, &file, &out);
+    assert_int_equal(lua_gettop(L), found == 0);
+    for (lua_Integer i = 1; found == 0 && lua_geti(L, 1, i) != LUA_TNIL; i++) {
+      assert_int_equal(codec_encode(script, L, -1, &out, &error), 0);
+      buf_append_char(&out, '\n');
+      lua_pop(L, 1);
+    }
+    buf_append_char(&out, '\0');
+    assert_string_equal(out.data, expected);
+    assert_int_equal(found, result);
+    lua_settop(L, 0);
+    buf_free(&out);
+  }
+  assert_int_equal(fclose(file.file), 0);
+  return file.format;
+}
+
 /* The text, called `name`, is read as `format`; its events are these lines. */
 static void assert_events(const char *name, const char *text, enum history_format format, const char *lines)
 {
-  lua_State *L = script_lua(script);
-  struct buf message = {0};
-  struct buf out = {0};
-  struct codec_error error;
-  enum history_format found;
-  codec_error_init(&error);
-  if (history_read(L, slice_of(text, strlen(text)), name, &found, &message) != 0) {
-    fail_msg("%.*s", (int)message.len, message.data);
-  }
-  assert_int_equal(lua_gettop(L), 1);
-  assert_int_equal(found, format);
-  for (lua_Integer i = 1; lua_rawgeti(L, 1, i) != LUA_TNIL; i++) {
-    assert_int_equal(codec_encode(script, L, -1, &out, &error), 0);
-    buf_append_char(&out, '\n');
-    lua_pop(L, 1);
-  }
-  buf_append_char(&out, '\0');
-  assert_string_equal(out.data, lines);
-  lua_settop(L, 0);
-  buf_free(&out);
-  buf_free(&message);
+  assert_int_equal(assert_read(name, slice_of(text, strlen(text)), 0, lines), format);
 }
 
 /* The text is refused with exactly this message. */
 static void assert_refused_bytes(const char *name, struct slice text, const char *expected)
 {
-  lua_State *L = script_lua(script);
-  struct buf message = {0};
-  enum history_format format;
-  assert_int_equal(history_read(L, text, name, &format, &message), -1);
-  assert_int_equal(lua_gettop(L), 0);
-  buf_append_char(&message, '\0');
-  assert_string_equal(message.data, expected);
-  buf_free(&message);
+  assert_read(name, text, -1, expected);
 }
 
 static void assert_refused(const char *name, const char *text, const char *expected)
@@ -108,7 +105,7 @@ TEST(test_edn_members)
                 "{\"type\" \"ok\" \"process\" 1 \"f\" \"read\" \"final\" true}\n"
                 "{:process :nemesis, :type :info, :f :start-partition, :value \"Cut off\", :time nil, :node \"n1\"}\n",
                 HISTORY_EDN,
-                "{\"f\":\"cas\",\"index\":7,\"process\":0,\"time\":12,\"type\":\"invoke\",\"value\":[0,[1,2]]}\n"
+                "{\"f\":\"cas\",\"index\":0,\"process\":0,\"time\":12,\"type\":\"invoke\",\"value\":[0,[1,2]]}\n"
                 "{\"error\":[\"precondition-failed\",\"no\"],\"f\":\"cas\",\"index\":1,\"process\":0,\"time\":12,\"type\":\"fail\","
                 "\"value\":[0,[1,2]]}\n"
                 "{\"f\":\"read\",\"final\":true,\"index\":2,\"process\":1,\"time\":12,\"type\":\"ok\",\"value\":[1,2]}\n"
@@ -133,8 +130,7 @@ TEST(test_an_empty_history_must_say_so)
 
 TEST(test_malformed_edn_says_where)
 {
-  assert_refused("h/a.edn", "[" OP "\n {:process 4, :type :invoke, :f :read, :value 1/2}]",
-                 "h/a.edn:2:47: a ratio: only integers and decimal numbers can be read");
+  assert_refused("h/a.edn", "[" OP "\n {:process 4, :type :invoke, :f :read, :value 1/x}]", "h/a.edn:2:47: not a number: 1/x");
   assert_refused("a.edn", "[" OP "\n" OP, "a.edn:1:1: '[' is never closed");
   assert_refused("a.edn", "[" OP "\n" OP ")", "a.edn:2:50: a value expected, not ')'");
   assert_refused("a.edn", "[" OP "]\n\n [", "a.edn:3:2: nothing expected behind the end of the history");
@@ -181,18 +177,18 @@ TEST(test_operations_must_be_complete)
 
 TEST(test_times_go_on)
 {
-  assert_events("a.edn", "{:type :ok :process 1 :f :read}{:type :ok :process 1 :f :read :time -7}{:type :ok :process 1 :f :read}",
+  assert_events("a.edn", "{:type :ok :process 1 :f :read}{:type :ok :process 1 :f :read :time 7}{:type :ok :process 1 :f :read}",
                 HISTORY_EDN,
                 "{\"f\":\"read\",\"index\":0,\"process\":1,\"time\":0,\"type\":\"ok\",\"value\":null}\n"
-                "{\"f\":\"read\",\"index\":1,\"process\":1,\"time\":-7,\"type\":\"ok\",\"value\":null}\n"
-                "{\"f\":\"read\",\"index\":2,\"process\":1,\"time\":-7,\"type\":\"ok\",\"value\":null}\n");
+                "{\"f\":\"read\",\"index\":1,\"process\":1,\"time\":7,\"type\":\"ok\",\"value\":null}\n"
+                "{\"f\":\"read\",\"index\":2,\"process\":1,\"time\":7,\"type\":\"ok\",\"value\":null}\n");
   assert_events("a.edn",
-                "{:type :ok :process 1 :f :read :time 9223372036854775807}{:type :ok :process 1 :f :read}"
-                "{:type :ok :process 1 :f :read :time 5.0}",
+                "{:index 0 :type :ok :process 1 :f :read :time 9223372036854775807}{:index 1 :type :ok :process 1 :f :read}"
+                "{:index 7.0 :type :ok :process 1 :f :read :time 5.0}",
                 HISTORY_EDN,
                 "{\"f\":\"read\",\"index\":0,\"process\":1,\"time\":9223372036854775807,\"type\":\"ok\",\"value\":null}\n"
                 "{\"f\":\"read\",\"index\":1,\"process\":1,\"time\":9223372036854775807,\"type\":\"ok\",\"value\":null}\n"
-                "{\"f\":\"read\",\"index\":2,\"process\":1,\"time\":5,\"type\":\"ok\",\"value\":null}\n");
+                "{\"f\":\"read\",\"index\":7,\"process\":1,\"time\":5,\"type\":\"ok\",\"value\":null}\n");
 }
 
 /* ---- the log ---- */
@@ -232,7 +228,10 @@ TEST(test_malformed_log_says_where)
                  "a.log:3:21: an operation of type invoke, ok, fail or info expected, not \"begin\"");
   assert_refused("a.log", "INFO  jepsen.util - x\t:ok\t:write\t1\n",
                  "a.log:1:21: an operation whose process is an integer from 0 on, or nemesis, expected, not \"x\"");
-  assert_refused("a.log", "INFO  jepsen.util - 4\t:ok\t:write\t1\t:a\t:b\n", "a.log:1:39: nothing expected behind an operation's error");
+  assert_refused("a.log", "INFO  jepsen.util - 4\t:ok\t:write\t1 2\n", "a.log:1:36: nothing expected behind the value of this operation");
+  assert_refused("a.log", LINE LINE LINE LINE LINE "x.y: 4\t:inv",
+                 "a.log:6:6: four fields of an operation expected: process, :type, :f and value");
+  assert_refused("a.log", "4 :done :read 1", "a.log:1:1: an operation of type invoke, ok, fail or info expected, not \"done\"");
   assert_refused("a.log", "{}", "a.log: no line of it is an operation (INFO  jepsen.util - 0<tab>:invoke<tab>:read<tab>nil)");
 }
 
@@ -281,62 +280,82 @@ TEST(test_other_names_are_judged_by_content)
   assert_events("history.txt", "[ " OBJECT "]", HISTORY_JSON, READ(0, 0));
   assert_refused("history.txt", "once upon a time", "history.txt: neither EDN nor JSON nor lines of Jepsen's log");
   assert_refused("history.txt", "", "history.txt: neither EDN nor JSON nor lines of Jepsen's log");
-  assert_refused("edn", OBJECT "{", "edn:1:41: text behind the value");
+  assert_refused("edn", OBJECT "{", "edn:1:42: unexpected end of text");
 }
 
-/* ---- the module ---- */
-
-static void run(const char *source)
+TEST(test_spellings_of_one_operation)
 {
-  lua_State *L = script_lua(script);
-  if (luaL_dostring(L, source) != LUA_OK) {
-    fail_msg("%s", lua_tostring(L, -1));
+  static const char *const logs[] = {
+      "4\t:invoke\t:read\tnil",
+      "INFO  jepsen.util - 4   :invoke :read   nil\r",
+      "2026-01-01 00:00:00,000{GMT}\tINFO\t[jepsen worker 4] jepsen.print: 4\t:invoke\t:read\tnil",
+      "[main] my.logger 4 :invoke :read nil\nINFO jepsen.core: {:count 3 :ok :all}\n :process 4 :type :ok :f :read\n3 ok of 5",
+  };
+  for (size_t i = 0; i < sizeof logs / sizeof *logs; i++) {
+    assert_events("history.txt", logs[i], HISTORY_LOG, READ(0, 0));
   }
-  lua_settop(L, 0);
+  assert_events("a.log", "{:process 4.0 :type :invoke :f :read}\xef\xbb\xbf{:process 4N :type :invoke :f :read}", HISTORY_EDN,
+                READ(0, 0) READ(1, 1000000));
+  assert_events("a.json", "{\r \"process\": 4,\r \"type\": \"invoke\",\r \"f\": \"read\"\r}\r" OBJECT, HISTORY_JSON,
+                READ(0, 0) READ(1, 1000000));
 }
 
-TEST(test_module)
+TEST(test_integers_beyond_64_bits_are_text)
 {
-  run("local events, info = history.read('[{:type :ok :process 1 :f :read :value [1]}]', 'x.edn')\n"
-      "assert(#events == 1 and events[1].value[1] == 1 and info.format == 'edn' and info.failed == 'dropped')\n"
-      "assert(require 'vortex.core'.is_array(events[1].value))\n"
-      "_, info = history.read('jepsen.util - 1\\t:ok\\t:read\\t1', 'x.log')\n"
-      "assert(info.format == 'log' and info.failed == 'observed')\n"
-      "_, info = history.read('{\"type\":\"ok\",\"process\":1,\"f\":\"read\"}', 'x')\n"
-      "assert(info.format == 'json' and info.failed == 'dropped')\n"
-      "local nothing, message = history.read('[', 'x.edn')\n"
-      "assert(nothing == nil and message == \"x.edn:1:1: '[' is never closed\")\n"
-      "assert(not pcall(history.read))\n");
+  static const char event[] = "{\"f\":\"a\",\"index\":0,\"process\":0,\"time\":0,\"type\":\"ok\",\"value\":[\"9223372036854775808N\","
+                              "-9223372036854775808,\"99999999999999999999\",0.5]}\n";
+  assert_events("a", "{:f :a :process 0 :type :ok :value [9223372036854775808N -9223372036854775808N \"99999999999999999999\" 0.5]}",
+                HISTORY_EDN, event);
+  assert_events("a",
+                "{\"f\":\"a\",\"process\":0,\"type\":\"ok\",\"value\":[9223372036854775808,-9223372036854775808,\"99999999999999999999\",0."
+                "50000000000000000000]}",
+                HISTORY_JSON, event);
 }
 
-TEST(test_keyed)
+/* Appends canonical JSON. */
+static void draw_value(struct prng *p, struct buf *out, int depth)
 {
-  run("local function keyed(text)\n"
-      "  return history.keyed(assert(history.read(text, 'x.edn')))\n"
-      "end\n"
-      "local function op(f, value, type, process)\n"
-      "  return ('{:type :%s :process %s :f :%s :value %s}'):format(type or 'invoke', process or '0', f, value)\n"
-      "end\n"
-      "assert(keyed '[]' == false)\n"
-      "for _, v in ipairs { 'nil', '3', ':x', '[]', '[1]', '[1 2 3]', '{:a 1 :b 2}' } do\n"
-      "  assert(keyed(op('read', v)) == false, v)\n"
-      "  assert(keyed(op('write', v)) == false, v)\n"
-      "end\n"
-      "assert(keyed(op('read', '[0 nil]')) == true)\n"
-      "assert(keyed(op('write', '[0 4]')) == true)\n"
-      "assert(keyed(op('cas', '[1 2]')) == false)\n"
-      "assert(keyed(op('cas', '[1 [2 3]]')) == true)\n"
-      "assert(keyed(op('cas', 'nil') .. op('write', '[0 1]')) == true)\n"
-      "assert(keyed(op('read', '[0 1]', 'ok') .. op('read', 'nil')) == false)\n" /* only invocations count */
-      "assert(keyed(op('read', '[0 1]', 'invoke', ':nemesis') .. op('write', '1')) == false)\n"
-      "assert(keyed(op('add', '[0 1]') .. op('write', '1')) == false)\n"
-      "local ok, message = pcall(keyed, op('add', '1') .. op('write', '[0 1]') .. op('cas', '[1 2]'))\n"
-      "assert(not ok and message == 'operation 1 has a key and operation 2 has none: "
-      "either all reads, writes and cas name a key or none', message)\n"
-      "ok, message = pcall(keyed, op('cas', '[1 2]') .. op('read', '[1 nil]'))\n"
-      "assert(not ok and message:find('operation 0 has no key and operation 1 has one', 1, true), message)\n"
-      "assert(not pcall(history.keyed, { 1 }))\n"
-      "assert(not pcall(history.keyed))\n");
+  static const char *const plain[] = {"null", "true", "false", "-1.5", "[]", "{}", "\"\""};
+  uint64_t kind = prng_below(p, depth < 4 ? 5 : 3);
+  if (kind == 0) {
+    buf_append_str(out, plain[prng_below(p, sizeof plain / sizeof *plain)]);
+  } else if (kind == 1) {
+    buf_printf(out, "%lld", (long long)prng_below(p, UINT64_MAX >> prng_below(p, 64)));
+  } else if (kind == 2) {
+    buf_printf(out, "\"%0*d\"", (int)prng_below(p, 60), (int)prng_below(p, 1000));
+  } else {
+    buf_append_str(out, kind == 3 ? "[" : "{\"a\":");
+    draw_value(p, out, depth + 1);
+    buf_append_str(out, kind == 3 ? "," : ",\"b\":");
+    draw_value(p, out, depth + 1);
+    buf_append_str(out, kind == 3 ? "]" : "}");
+  }
+}
+
+TEST(test_random_events_come_back_from_json_and_from_edn_in_utf16)
+{
+  struct prng p;
+  struct buf json = {0};
+  struct buf edn = {0};
+  prng_init(&p, 1);
+  for (int i = 0; i < 1000; i++) {
+    buf_printf(&json, "{\"f\":\"a\",\"index\":%d,\"process\":0,\"time\":%d,\"type\":\"ok\",\"value\":", 2 * i, i);
+    draw_value(&p, &json, 0);
+    buf_append_str(&json, "}\n");
+  }
+  buf_append_char(&json, '\0');
+  assert_events("a", json.data, HISTORY_JSON, json.data);
+  for (const char *c = json.data; *c != '\0'; c++) {
+    bool is_null = strncmp(c, "null", 4) == 0;
+    char one[] = {*c, '\0'};
+    for (const char *e = is_null ? "nil" : *c == ':' ? " " : *c == '\n' ? " #_ x ; ]\r\n" : one; *e != '\0'; e++) {
+      buf_append(&edn, (char[]){*e, '\0'}, 2);
+    }
+    c += is_null ? 3 : 0;
+  }
+  assert_read("a.edn", buf_slice(&edn), 0, json.data);
+  buf_free(&json);
+  buf_free(&edn);
 }
 
 int main(void)

@@ -1,0 +1,110 @@
+/* Finds operations by their shape, since the logger's name and layout differ between versions and tests, and copying turns tabs into
+ * blanks. One wrong field must not hide an operation: a skipped line changes the verdict without a word. */
+#include "lab/history/log_line.h"
+
+#include <time.h>
+
+static bool is_digit(char c)
+{
+  return c >= '0' && c <= '9';
+}
+
+/* The word behind `word`; empty at the end. */
+static struct slice next_word(struct slice word, const char *end)
+{
+  const char *at = word.ptr + word.len;
+  while (at < end && (*at == ' ' || *at == '\t')) {
+    at++;
+  }
+  const char *begin = at;
+  while (at < end && *at != ' ' && *at != '\t') {
+    at++;
+  }
+  return slice_of(begin, (size_t)(at - begin));
+}
+
+static bool is_keyword(struct slice word)
+{
+  return word.len > 1 && word.ptr[0] == ':';
+}
+
+static bool is_process(struct slice word)
+{
+  size_t i = 0;
+  while (i < word.len && is_digit(word.ptr[i])) {
+    i++;
+  }
+  return i == word.len || slice_equal(word, SLICE(":nemesis"));
+}
+
+static bool is_type(struct slice word)
+{
+  word = is_keyword(word) ? slice_of(word.ptr + 1, word.len - 1) : word;
+  return slice_equal(word, SLICE("invoke")) || slice_equal(word, SLICE("ok")) || slice_equal(word, SLICE("fail")) ||
+         slice_equal(word, SLICE("info"));
+}
+
+/* Whether Clojure data begins here, as in the options and results that a log has too. */
+static bool begins_data(struct slice word)
+{
+  return !is_process(word) &&
+         (is_keyword(word) || memmem(word.ptr, word.len, "{:", 2) != NULL || memmem(word.ptr, word.len, "[:", 2) != NULL);
+}
+
+const char *log_line_operation(struct slice line)
+{
+  const char *end = line.ptr + line.len;
+  struct slice process = next_word(slice_of(line.ptr, 0), end);
+  for (struct slice type = next_word(process, end); type.len > 0;) {
+    struct slice f = next_word(type, end);
+    bool has_tab = type.ptr[-1] == '\t';
+    if (!has_tab && begins_data(process)) {
+      break;
+    }
+    int signs = is_process(process) + has_tab + is_keyword(type) + is_type(type) + is_keyword(f);
+    if (signs >= 3 && !is_process(type)) {
+      return process.ptr;
+    }
+    process = type;
+    type = f;
+  }
+  return NULL;
+}
+
+static int number_at(const char *at, int digits)
+{
+  int n = 0;
+  for (int i = 0; i < digits; i++) {
+    n = n * 10 + at[i] - '0';
+  }
+  return n;
+}
+
+bool log_line_time(struct slice text, int64_t *ns)
+{
+  static const char shape[] = "20dd-dd-dd?dd:dd:dd";
+  const size_t len = sizeof shape - 1;
+  const char *end = text.ptr + text.len;
+  for (const char *at = text.ptr; (size_t)(end - at) >= len; at++) {
+    size_t i = 0;
+    while (i < len && (shape[i] == 'd' ? is_digit(at[i]) : shape[i] == '?' || shape[i] == at[i])) {
+      i++;
+    }
+    if (i < len) {
+      continue;
+    }
+    struct tm date = {.tm_year = number_at(at, 4) - 1900, .tm_mon = number_at(at + 5, 2) - 1, .tm_mday = number_at(at + 8, 2)};
+    int seconds = number_at(at + 11, 2) * 3600 + number_at(at + 14, 2) * 60 + number_at(at + 17, 2);
+    int64_t unit = 1000000000;
+    *ns = ((int64_t)timegm(&date) + seconds) * unit;
+    at += len;
+    if (at < end && (*at == ',' || *at == '.')) {
+      for (at++; at < end && is_digit(*at); at++) {
+        unit /= 10;
+        *ns += (*at - '0') * unit;
+      }
+    }
+    return true;
+  }
+  return false;
+}
