@@ -5,7 +5,7 @@
  *   driver rtt INIT LINE COUNT COMMAND…  one LINE at a time: "p50_ns p99_ns", over COUNT round trips
  *   driver startup INIT COUNT COMMAND…   from fork to the first reply: "median_ns minimum_ns"
  *   driver idle INIT COMMAND…            after the first reply and a second of silence: "rss_kb private_kb"
- *   driver cost OUT COMMAND…             one run, stdout to OUT: "seconds cpu_seconds status"; the processor time is of all its processes
+ *   driver cost OUT COMMAND…             one run, stdout to OUT: "seconds cpu_seconds status peak_kb", with all its processes
  *   driver memory OUT COMMAND…           the same, looking at its processes: "largest_kb sum_kb status", most memory in use (VmHWM) of
  *                                        one process, and of each process added up, pages that they share counted for each
  *
@@ -302,7 +302,7 @@ static void cost(const char *out, char **argv)
   long long begin = now_ns();
   pid_t pid = spawn_to_file(out, argv);
   check(wait4(pid, &status, 0, &used), "wait4"); /* with the children that it has waited for */
-  printf("%.6f %.6f %d\n", (double)(now_ns() - begin) / 1e9, cpu_seconds(&used), exit_status(status));
+  printf("%.6f %.6f %d %ld\n", (double)(now_ns() - begin) / 1e9, cpu_seconds(&used), exit_status(status), used.ru_maxrss);
 }
 
 struct family {

@@ -1,6 +1,6 @@
 -- Runs every measurement of vortex-lua beside its reference and prints tables. Called by scripts/bench, from the top of
 -- the checkout:
---   lua5.4 tests/bench/report.lua VORTEX WORK [--quick] [--callgrind] [--only node|simulator|raft | --cluster | --moments] [--json FILE]
+--   lua5.4 tests/bench/report.lua VORTEX WORK [OPTIONS OF scripts/bench]
 -- VORTEX is the binary, WORK a folder with the programs `driver` and `copyback`, where inputs are made too.
 --
 -- Ours and the references take turns within a round, so that a noisy spell of the machine meets both; a ratio is the
@@ -14,13 +14,13 @@ local fail, run, has, median, ratio, note = tools.fail, tools.run, tools.has, to
 
 local vortex, work = arg[1], arg[2]
 local driver = tools.driver(work)
-local quick, callgrind, only, json_path = false, false, nil, nil
+local quick, callgrind, only, json_path, porcupine = false, false, nil, nil, nil
 
-local TRANSCRIPTS = "../shared/transcripts"
+local TRANSCRIPTS = has "test -d ../shared/transcripts" and "../shared/transcripts" or "tests/data/transcripts"
 local ECHO = "examples/echo.lua"
 local LUA_ECHO = "lua5.4 tests/bench/bare_echo.lua"
 
-local PARTS = { node = true, simulator = true, raft = true }
+local PARTS = { node = true, simulator = true, raft = true, check = true }
 
 local i = 3
 while arg[i] do
@@ -31,13 +31,16 @@ while arg[i] do
   elseif arg[i] == "--json" and arg[i + 1] then
     i = i + 1
     json_path = arg[i]
+  elseif arg[i] == "--porcupine" and arg[i + 1] then
+    i = i + 1
+    porcupine = arg[i]
   elseif arg[i] == "--cluster" or arg[i] == "--moments" then
     only = arg[i]:sub(3)
   elseif arg[i] == "--only" and PARTS[arg[i + 1]] then
     i = i + 1
     only = arg[i]
   else
-    fail("unknown option '%s'; there are --quick, --callgrind, --only node|simulator|raft, --cluster, --moments and --json FILE", arg[i])
+    fail("unknown option '%s' (scripts/bench --help lists them)", arg[i])
   end
   i = i + 1
 end
@@ -128,10 +131,6 @@ local function round_trip()
 end
 
 local function codec()
-  if not has("test -d " .. TRANSCRIPTS) then
-    note("codec: skipped, there are no transcripts in " .. TRANSCRIPTS)
-    return
-  end
   local files = run("find %s -name '*.ndjson' | sort", TRANSCRIPTS):gsub("\n", " ")
   note "codec, on the transcripts"
   local out = work .. "/codec.out"
@@ -222,6 +221,9 @@ if not only or only == "simulator" then
 end
 if not only or only == "raft" then
   results.raft = raft.measure { vortex = vortex, work = work, quick = quick }
+end
+if not only or only == "check" then
+  results.check = require("check").measure { vortex = vortex, work = work, quick = quick, porcupine = porcupine }
 end
 if only == "cluster" then
   results.cluster = require("cluster").measure { vortex = vortex, work = work, quick = quick }

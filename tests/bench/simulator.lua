@@ -8,7 +8,7 @@ local scale_rates, scale_times = tools.scale_rates, tools.scale_times
 
 local M = {}
 
-local HISTORIES = "../shared/histories"
+local HISTORIES = tools.has "test -d ../shared/histories" and "../shared/histories" or "tests/data/histories/lin-kv"
 
 local LOADS = {
   {
@@ -82,7 +82,7 @@ end
 ---What the report of a run says: messages that were delivered (those of clients are two an operation), virtual seconds.
 local function read_report()
   local text = tools.read(out)
-  if not text:find "\nVALID\n" then
+  if not text:find "\nVALID" then
     tools.fail("the run was not valid:\n%s", text)
   end
   local operations = 0
@@ -111,11 +111,7 @@ local function rate(load)
 end
 
 local function histories()
-  if not tools.has("test -d " .. HISTORIES) then
-    tools.note("histories: skipped, there are none in %s", HISTORIES)
-    return nil
-  end
-  local files = tools.run("find %s -name '*.log' -o -name '*.edn' | sort", HISTORIES)
+  local files = tools.run("find %s -name '*.log' -o -name '*.edn' -o -name '*.jsonl' | sort", HISTORIES)
   return select(2, files:gsub("\n", " ")), (files:gsub("\n", " "))
 end
 
@@ -157,11 +153,9 @@ local function measure_rounds(rounds)
     if status ~= 0 then
       tools.fail("exit status %d of %s", status, PROXY)
     end
-    if files then
-      judged[r], judged_cpu[r], status = run_cost("check -w lin-kv %s", files)
-      if status ~= 1 then -- some of them are wrong
-        tools.fail("exit status %d of the check of %s", status, HISTORIES)
-      end
+    judged[r], judged_cpu[r], status = run_cost("check -w lin-kv %s", files)
+    if status ~= 1 then -- some of them are wrong
+      tools.fail("exit status %d of the check of %s", status, HISTORIES)
     end
     judge_txns(r)
   end
@@ -182,9 +176,7 @@ local function measure_rounds(rounds)
     row { what = "  of the processor", unit = "ms", raw = tools.median(cpu) * 1e3, scaled = scale_times(cpu, loop_cpu) * 1e3 }
   end
   times("lin_kv_proxy, 60 s, partitions", proxy, proxy_cpu, 100)
-  if files then
-    times(string.format("judging %d histories", file_count), judged, judged_cpu, 500)
-  end
+  times(string.format("judging %d histories", file_count), judged, judged_cpu, 500)
   for _, workload in ipairs(TXN_WORKLOADS) do
     times(("judging %d transactions, %s"):format(TXNS, workload.name), workload.seconds, workload.cpu, 2000)
   end
