@@ -75,7 +75,7 @@ const char *client_protocol_convert(struct slice node, struct client_names *who,
       compose(buf_slice(&who->head), slice_of(said.ptr + 1, said.len - 1), line) == NULL) {
     return NULL;
   }
-  struct slice body;
+  struct slice body = {0};
   const char *wrong = parse_envelope(node, who, said, &line->scratch, &body);
   if (wrong == NULL) {
     struct buf rest = {0};
