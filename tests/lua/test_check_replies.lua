@@ -7,7 +7,6 @@ local vortex = require "vortex"
 local T = {}
 
 local root = arg[0]:match "^(.*)/tests/lua/[^/]*$" or "."
-local transcripts = root .. "/../shared/transcripts/"
 
 local function reason(workload, request_type, reply)
   return check_replies.checker(workload)(request_type, { type = request_type }, core.decode(reply))
@@ -175,7 +174,7 @@ local function lines(path)
 end
 
 -- The clients' requests to a node of a recorded run, and its replies by (client, msg_id).
-local function recorded(workload, node)
+local function recorded(transcripts, workload, node)
   local requests, replies = {}, {}
   local file = lines(("%s%s/%s.in.ndjson"):format(transcripts, workload, node))
   if not file then
@@ -201,15 +200,12 @@ local RECORDED = {
   "txn-list-append", "txn-rw-register",
 }
 
-local function for_recorded_replies(fn)
-  if not lines(transcripts .. "echo/n0.in.ndjson") then
-    lu.skip("no transcripts in " .. transcripts)
-  end
+local function for_replies_in(transcripts, fn)
   for _, folder in ipairs(RECORDED) do
     local workload = folder == "lin-kv-proxy" and "lin-kv" or folder
     local named, bare, judged = check_replies.checker(workload), check_replies.checker "", 0
     for node = 0, 4 do
-      local requests, replies = recorded(folder, "n" .. node)
+      local requests, replies = recorded(transcripts, folder, "n" .. node)
       for _, request in ipairs(requests or {}) do
         local reply = replies[request.src .. " " .. request.body.msg_id]
         if reply then
@@ -219,6 +215,15 @@ local function for_recorded_replies(fn)
       end
     end
     lu.assertTrue(judged > 10, folder)
+  end
+end
+
+-- The project's own recordings, and those of the real Maelstrom if they lie beside the checkout.
+local function for_recorded_replies(fn)
+  local shared = root .. "/../shared/transcripts/"
+  for_replies_in(root .. "/tests/data/transcripts/", fn)
+  if lines(shared .. "echo/n0.in.ndjson") then
+    for_replies_in(shared, fn)
   end
 end
 
