@@ -60,8 +60,10 @@ static inline void *list_item(const struct list *list, struct list *link, size_t
 #define list_next(type, list, item, member) ((type *)list_item(list, (item)->member.next, offsetof(type, member)))
 
 /* A loop over all items. Its body may remove and free the current one, but no other. */
+// NOLINTBEGIN(bugprone-macro-parentheses): a type and a declared name take none
 #define list_each(type, item, list, member)                                                                                                \
   for (type *item = list_first(type, list, member), *item##_next;                                                                          \
        item != NULL && (item##_next = list_next(type, list, item, member), true); item = item##_next)
+// NOLINTEND(bugprone-macro-parentheses)
 
 #endif
