@@ -97,28 +97,6 @@ static void log_line(void *arg, enum log_level level, struct slice text)
   lab_print(stderr, "%.*s", (int)text.len, text.ptr);
 }
 
-static void preload(lua_State *L, const char *module, lua_CFunction open)
-{
-  luaL_getsubtable(L, LUA_REGISTRYINDEX, LUA_PRELOAD_TABLE);
-  lua_pushcfunction(L, open);
-  lua_setfield(L, -2, module);
-  lua_pop(L, 1);
-}
-
-/* vortex.lab.trial requires the simulator when it is loaded. No run happens here, so an empty module is enough. */
-static int open_nothing(lua_State *L)
-{
-  lua_newtable(L);
-  return 1;
-}
-
-static void open_libraries(lua_State *L, void *arg)
-{
-  (void)arg;
-  preload(L, "vortex.lab.core", open_nothing);
-  sandbox_open(L, NULL); /* a user's workload has the same environment as in a run */
-}
-
 static void require(lua_State *L, const char *module)
 {
   lua_getglobal(L, "require");
@@ -270,12 +248,13 @@ int app_check(int argc, char **argv)
       .path = "check",
       .library = c.library,
       .log = log_line,
-      .open = open_libraries,
+      .open = sandbox_open, /* a user's workload has the same environment as in a run */
   });
   if (s == NULL) {
     lab_print(stderr, "vortex-lua check: out of memory");
     return STATUS_BROKEN;
   }
+  lua_gc(script_lua(s), LUA_GCGEN, 0, 0); /* unpacked events die young */
   if (!call(s, prepare, &c, "")) {
     status = STATUS_BROKEN;
   } else if (c.file_count == 0) {

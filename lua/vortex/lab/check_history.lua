@@ -1,8 +1,11 @@
 --- Checks a stored history with a workload's checker, after making sure that it is a history of that workload.
 local consistency = require "vortex.lab.consistency"
+local core = require "vortex.core"
+local format = require "vortex.lab.format"
 local forms = require "vortex.check.forms"
 local order = require "vortex.order"
-local trial = require "vortex.lab.trial"
+local run_summary = require "vortex.lab.run_summary"
+local verdict = require "vortex.lab.verdict"
 local workloads = require "vortex.workload"
 
 local M = {}
@@ -19,8 +22,8 @@ local ALIASES = {
 }
 
 local ORDERS = {
-  sorted = "order        by the times, not that of the file\n",
-  guessed = "order        by the times; where those of several clients are equal it is a guess\n",
+  sorted = "order        by the times, not that of the file",
+  guessed = "order        by the times; where those of several clients are equal it is a guess",
 }
 
 --- Raises, with a suggestion, if the workload or the consistency model does not exist. Returns whether the workload has transactions.
@@ -78,45 +81,61 @@ local function pair(event, open)
   open[process] = nil
 end
 
--- Refuses what no checker can judge. Returns the set of all `f`, whether anything succeeded, and whether keys have a member of their own.
+-- Refuses what no checker can judge. Returns the numbers of operations, as run_summary.operations takes them, and whether keys have a
+-- member of their own. All in one pass, since each pass unpacks the history anew.
 local function survey(name, history)
   local open = {} -- open invocations by process
-  local names, has_success, has_keys = {}, false, false
-  for _, event in ipairs(history) do
+  local counts, has_keys = { invoke = 0, ok = 0, fail = 0, info = 0, by_f = {}, names = {} }, false
+  local is_packed = type(history) == "userdata"
+  for i = 1, #history do
+    local event = is_packed and history(i) or history[i] -- without its value, if that saves time
     if event.process ~= "nemesis" then
-      if not names[event.f] then
+      local kind, of_f = event.type, counts.by_f[event.f]
+      if not of_f then
         refuse_other(name, event)
-        names[event.f] = true
+        of_f = { invoke = 0, ok = 0, fail = 0, info = 0 }
+        counts.by_f[event.f], counts.names[#counts.names + 1] = of_f, event.f
       end
       pair(event, open)
-      has_success = has_success or event.type == "ok"
+      counts[kind], of_f[kind] = counts[kind] + 1, of_f[kind] + 1
       has_keys = has_keys or event.key ~= nil
     end
   end
-  return names, has_success, has_keys
+  table.sort(counts.names)
+  return counts, has_keys
 end
 
--- Returns the history in the form that the workload's checker knows, and whether anything succeeded. Adds to `opts`.
+-- Returns the history in the form that the workload's checker knows, and its counts. Adds to `opts`.
 local function prepare(name, history, opts)
   if TRANSACTIONS[name] then
     history, opts.lacks = forms.transactions(history)
   elseif workloads.is_path(name) then
     history = table.move(history, 1, #history, 1, {}) -- a user's checker may change its events
   end
-  local names, has_success, has_keys = survey(name, history)
+  local counts, has_keys = survey(name, history)
   if name == "lin-kv" then
-    opts.infer_initial, opts.strings = opts.initial == nil, names.append
+    local names = counts.by_f
+    opts.infer_initial, opts.strings = opts.initial == nil, names.append ~= nil
     if names.append and (names.read or names.write or names.cas) then
       error("append goes with get and put, not with read, write or cas", 0)
     elseif not names.append and (has_keys or names.get or names.put) then
       history = forms.registers(history, has_keys)
     end
   end
-  return history, has_success
+  return history, counts
 end
 
-local function needs_real_time(kind)
-  return kind == "nonlinearizable" or kind:find "%-realtime$"
+-- The result of the workload's checker, or "unknown" where the file does not bear it out.
+local function check(workload, history, opts, counts)
+  local result = workload.check(history, opts)
+  local needs_real_time = result.kind == "nonlinearizable" or (result.kind or ""):find "%-realtime$"
+  if result.valid == true and counts.ok == 0 then
+    result.valid, result.reason = "unknown", "no operation succeeded, so nothing can be said"
+  elseif result.valid == false and opts.order == "guessed" and needs_real_time then
+    result.valid, result.reason = "unknown", "the times are too coarse to order the joined files; in one order, " .. result.reason
+  end
+  result.events = nil -- for pictures, and there are none
+  return result
 end
 
 --- Returns the verdict. Raises a line of text if the history cannot belong to this workload.
@@ -125,18 +144,21 @@ end
 ---@param opts { failed: "dropped"|"observed", strict: boolean, consistency_models: string?, initial: any, order: string? }
 ---@return { valid: vortex.Validity, reason: string, text: string }
 function M.judge(name, history, opts)
-  local events, has_success = prepare(name, history, opts)
-  local ok, result = pcall(trial.judge, name, events, opts)
+  local events, counts = prepare(name, history, opts)
+  local function checker()
+    return check(workloads.find(name), events, opts, counts)
+  end
+  local ok, result = pcall(verdict.check, { check = checker }, opts, events)
   if not ok then
     -- removes the position in the library from errors of the checkers written in C
     error(type(result) == "string" and result:gsub("^vortex/check%.lua:%d+: ", "") or result, 0)
-  elseif result.valid == true and not has_success then
-    result.valid, result.reason = "unknown", "no operation succeeded, so nothing can be said"
-  elseif result.valid == false and opts.order == "guessed" and needs_real_time(result.kind or "") then
-    result.valid, result.reason = "unknown", "the times are too coarse to order the joined files; in one order, " .. result.reason
   end
-  result.text = result.text .. (ORDERS[opts.order] or "")
-  return result
+  local lines = verdict.explain(result.problems, {}, result.warnings)
+  local operations = run_summary.operations(counts)
+  table.move(operations, 1, #operations, #lines + 1, lines)
+  run_summary.findings(result, lines)
+  lines[#lines + 1] = ORDERS[opts.order]
+  return { valid = result.valid, reason = core.escape(result.reason), text = format.text(lines) }
 end
 
 return M

@@ -20,6 +20,19 @@ function M.completions(history)
   return completion
 end
 
+--- The position of the completion of one invocation, if there is one.
+---@param history vortex.Event[]
+---@param invoked integer
+---@return integer?
+function M.completion(history, invoked)
+  local process = history[invoked].process
+  for i = invoked + 1, #history do
+    if history[i].process == process then
+      return i
+    end
+  end
+end
+
 --- Returns the `index`es of invocations for given `index`es of invocations or completions, without duplicates, in the order of `named`.
 ---@param history vortex.Event[]
 ---@param named integer[]

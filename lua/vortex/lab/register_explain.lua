@@ -4,6 +4,7 @@
 --- An operation that read the value v is impossible if all writes of v that began before its end had been overwritten before its beginning.
 --- Two facts prove that. Either a write of another value began after they had ended, and ended before the operation began. Or a process
 --- read, before the operation began, a value whose writes all began after they had ended.
+local completion = require("vortex.lab.history_pairs").completion
 local core = require "vortex.core"
 local format = require "vortex.lab.format"
 local order = require "vortex.order"
@@ -51,15 +52,6 @@ local function operation(history, start, finish, keyed)
   return op
 end
 
-local function completion(history, start)
-  local process = history[start].process
-  for i = start + 1, #history do
-    if history[i].process == process then
-      return i
-    end
-  end
-end
-
 -- The operations on the key that may matter to `failed`, in the order of their invocations. Times are positions in the history. Of those
 -- that ended long before it, only the last attempt of each outcome to write its value is kept: a history may have millions.
 local function operations(history, failed, key, keyed)
@@ -87,7 +79,7 @@ local function operations(history, failed, key, keyed)
     end
   end
   for _, start in pairs(starts) do -- order-free
-    keep(start, completion(history, start))
+    keep(start) -- as of unknown outcome
   end
   for _, positions in pairs(last) do -- order-free
     keep(positions[1], positions[2])

@@ -85,12 +85,11 @@ end
 
 -- The transactions of an anomaly without duplicates, by the positions of their invocations.
 local function collect(history, anomaly)
-  local completion = history_pairs.completions(history)
   local txns, by_position = {}, {}
   local function add(position)
     local txn = by_position[position]
     if not txn then
-      local done = completion[position] and history[completion[position]]
+      local done = history[history_pairs.completion(history, position)]
       txn = { event = history[position], done = done, name = "T" .. #txns + 1, wanted = {} }
       txn.ops = done and done.type == "ok" and done.value or txn.event.value
       txns[#txns + 1], by_position[position] = txn, txn

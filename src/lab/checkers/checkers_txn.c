@@ -35,6 +35,7 @@ static unsigned read_inferences(lua_State *L)
 /* Reads the outcome of each transaction, and the positions of its events. */
 static void read_outcomes(struct checkers_walk *w)
 {
+  w->skips_values = true;
   while (checkers_next(w)) {
     w->txns = memory_grow(w->txns, &w->txns_cap, w->op_count, sizeof *w->txns);
     struct txn *txn = &w->txns[w->op];

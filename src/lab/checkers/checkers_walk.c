@@ -196,7 +196,13 @@ bool checkers_next(struct checkers_walk *w)
   lua_State *L = w->L;
   while (w->place < w->length) {
     w->place++;
-    lua_geti(L, CHECKERS_HISTORY, (lua_Integer)w->place);
+    if (w->skips_values && lua_isuserdata(L, CHECKERS_HISTORY)) { /* lab/history/packed.h */
+      lua_pushvalue(L, CHECKERS_HISTORY);
+      lua_pushinteger(L, (lua_Integer)w->place);
+      lua_call(L, 1, 1);
+    } else {
+      lua_geti(L, CHECKERS_HISTORY, (lua_Integer)w->place);
+    }
     lua_replace(L, CHECKERS_EVENT);
     if (!lua_istable(L, CHECKERS_EVENT)) {
       checkers_fail(w, "a %s, not an event", luaL_typename(L, CHECKERS_EVENT));

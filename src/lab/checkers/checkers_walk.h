@@ -58,8 +58,9 @@ struct checkers_pending {
 
 struct checkers_walk {
   lua_State *L;
-  size_t place;  /* position of the current event, from 1 */
-  size_t length; /* of the history */
+  size_t place;      /* position of the current event, from 1 */
+  size_t length;     /* of the history */
+  bool skips_values; /* the checker needs none of them from checkers_next */
   int64_t process;
   enum checkers_type type;
   size_t op;       /* the operation of the event, numbered by invocation from 0 */

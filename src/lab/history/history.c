@@ -21,6 +21,7 @@
 
 enum {
   CHUNK_BYTES = 1 << 16,
+  SAFE_DIGITS = 18, /* fit into 64 bits */
   PEEK_BYTES = 128, /* enough to tell the format, or to pass a tag */
 };
 
@@ -212,11 +213,6 @@ static bool take_flag(lua_State *L, const char *field)
 
 static void complete_optional(lua_State *L)
 {
-  if (lua_getfield(L, -1, "value") == LUA_TNIL) {
-    lua_pushlightuserdata(L, NULL);
-    lua_setfield(L, -3, "value");
-  }
-  lua_pop(L, 1);
   push_member(L, "error");
   lua_pop(L, 1);
   bool is_final = take_flag(L, "final?");
@@ -294,8 +290,12 @@ static struct slice quote_long_integers(struct slice json, struct buf *out)
 {
   const char *end = json.ptr + json.len;
   const char *copied = json.ptr;
+  size_t digits = 0; /* in a row */
+  for (size_t i = 0; i < json.len && digits <= SAFE_DIGITS; i++) {
+    digits = json.ptr[i] >= '0' && json.ptr[i] <= '9' ? digits + 1 : 0;
+  }
   buf_clear(out);
-  for (const char *at = json.ptr; at < end; at++) {
+  for (const char *at = json.ptr; at < end && digits > SAFE_DIGITS; at++) {
     bool plain;
     if (*at == '"') {
       at = json_string_end_within(at + 1, end, &plain);
@@ -303,7 +303,7 @@ static struct slice quote_long_integers(struct slice json, struct buf *out)
       size_t len = (size_t)(json_scan_number(&(struct json_scanner){.begin = at, .end = end}, at) - at);
       int64_t integer;
       double real;
-      if (len > 18 && strspn(at, "-0123456789") == len && json_read_number(slice_of(at, len), &integer, &real) != JSON_INTEGER) {
+      if (strspn(at, "-0123456789") == len && json_read_number(slice_of(at, len), &integer, &real) != JSON_INTEGER) {
         buf_printf(out, "%.*s\"%.*sN\"", (int)(at - copied), copied, (int)len, at);
         copied = at + len;
       }

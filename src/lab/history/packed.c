@@ -115,11 +115,15 @@ void packed_append(lua_State *L, int history, struct packed_event event)
   p->events = memory_grow(p->events, &p->cap, p->count + 1, sizeof *p->events);
   p->events[p->count++] = event;
   lua_getiuservalue(L, history, WORDS);
+  lua_getfield(L, table, "value"); /* goes behind the other members; null if there is none */
+  lua_pushnil(L);
+  lua_setfield(L, table, "value");
   pack_table(L, p, table + 1, table);
-  lua_pop(L, 2);
+  pack(L, p, table + 1, table + 2);
+  lua_pop(L, 3);
 }
 
-/* ---- unpacking, within l_index ---- */
+/* ---- unpacking, within the metamethods ---- */
 
 static uint64_t take(const unsigned char **at)
 {
@@ -174,7 +178,7 @@ static const unsigned char *unpack(lua_State *L, const unsigned char *at, int me
   return at;
 }
 
-static int l_index(lua_State *L)
+static int push_event(lua_State *L, bool with_value)
 {
   const struct packed *p = lua_touserdata(L, 1);
   lua_Integer position = lua_tointeger(L, 2);
@@ -182,12 +186,26 @@ static int l_index(lua_State *L)
     return 0;
   }
   const struct packed_event *event = &p->events[position - 1];
-  unpack(L, (const unsigned char *)p->bytes.data + event->at, EVENT_MEMBERS);
+  const unsigned char *value = unpack(L, (const unsigned char *)p->bytes.data + event->at, EVENT_MEMBERS);
+  if (with_value) {
+    unpack(L, value, 0);
+    lua_setfield(L, -2, "value");
+  }
   field_set_integer(L, "time", event->time);
   if (!p->keeps_indices) {
     field_set_integer(L, "index", position - 1);
   }
   return 1;
+}
+
+static int l_index(lua_State *L)
+{
+  return push_event(L, true);
+}
+
+static int l_call(lua_State *L)
+{
+  return push_event(L, false);
 }
 
 static int l_len(lua_State *L)
@@ -207,7 +225,7 @@ static int l_gc(lua_State *L)
 
 struct packed *packed_new(lua_State *L, int array_mt)
 {
-  static const luaL_Reg methods[] = {{"__index", l_index}, {"__len", l_len}, {"__gc", l_gc}, {NULL, NULL}};
+  static const luaL_Reg methods[] = {{"__index", l_index}, {"__call", l_call}, {"__len", l_len}, {"__gc", l_gc}, {NULL, NULL}};
   struct packed *p = lua_newuserdatauv(L, sizeof *p, 1);
   *p = (struct packed){0};
   lua_newtable(L); /* the metatable */

@@ -1,5 +1,5 @@
 /* A history in little memory: about 40 bytes an event, where a Lua table takes 400. For Lua it is a read-only sequence; `history[i]` makes
- * a new table each time. */
+ * a new table each time. `history(i)` leaves out the value, which may be long. */
 #ifndef VORTEX_LAB_HISTORY_PACKED_H
 #define VORTEX_LAB_HISTORY_PACKED_H
 
