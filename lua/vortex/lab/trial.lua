@@ -456,7 +456,7 @@ local judged, known -- the verdict, and its data apart from the history
 ---@param facts vortex.lab.Facts
 ---@return { valid: vortex.Validity, kind: string?, reason: string, text: string }
 function M.verdict(facts)
-  facts.mistakes = noticed
+  facts.mistakes, facts.healed = noticed, healed_at
   judged, known = verdict.give(workload, test, history, malformed, facts), facts
   return judged
 end

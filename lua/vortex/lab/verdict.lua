@@ -26,6 +26,7 @@ local M = {}
 ---@field first_error? string the first of them
 ---@field faults? table<string, integer> how many of each kind
 ---@field always? { node: any, time: integer, text: string } what a script had said always holds, and did not: the run ended there
+---@field healed? integer when the final operations began
 ---@field cut_short? boolean the run did not come to its end
 ---@field stopped? integer because it was to be stopped at this time
 ---@field missed? integer the place in the scenario of an operation that never began
@@ -155,12 +156,18 @@ end
 
 -- Whether a type of operation without a success may be due to chance, in a run with faults from which every node has recovered. If some
 -- were served and failed because of the data, MANY_SERVED of them are needed as evidence. If none was served, computes the probability that
--- a random sample of all operations, as large as the number of served ones, has none of this type.
-local function may_be_chance(of, counts)
+-- a random sample of all operations, as large as the number of served ones, has none of this type. Final operations are no
+-- part of that sample: they have types of their own, and meet no fault.
+local function may_be_chance(of, history, healed)
   if of.served > 0 then
     return of.served < MANY_SERVED
   end
-  return (1 - of.completed / counts.completed) ^ counts.served > CHANCE_MIN
+  local load = {}
+  for _, event in ipairs(history) do
+    load[#load + 1] = event.time < (healed or math.huge) and event or nil
+  end
+  local counts = run_summary.count(load)
+  return math.max(0, 1 - of.completed / counts.completed) ^ counts.served > CHANCE_MIN
 end
 
 -- Returns a line for each type of operation, with its most frequent error.
@@ -187,7 +194,7 @@ local function statistics(counts, facts, history)
   for _, f in ipairs(counts.names) do
     local of = counts.by_f[f]
     if of.ok == 0 and of.completed > 0 then
-      local names = recovered and may_be_chance(of, counts) and by_chance or without
+      local names = recovered and may_be_chance(of, history, facts.healed) and by_chance or without
       names[#names + 1] = f
     end
   end
