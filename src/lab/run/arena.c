@@ -222,6 +222,9 @@ static bool resize_in_place(struct arena *a, char *object, size_t old_size, size
   size_t old_bytes = class_size(class_of(old_size));
   size_t new_bytes = class_size(class_of(new_size));
   if (new_bytes != old_bytes) {
+    if (new_bytes > old_bytes && a->free_lists[class_of(new_size)] != NULL) {
+      return false; /* reuse comes first: otherwise each table that grows at the end would leave one more large object in the lists */
+    }
     if (object + old_bytes != a->fresh || (new_bytes > old_bytes && !has_fresh(a, new_bytes - old_bytes))) {
       return false;
     }

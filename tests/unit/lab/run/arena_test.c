@@ -307,3 +307,14 @@ TEST(test_the_stack_lies_where_it_lay)
   assert_true(first < base && base - first < UINT64_C(1) << 30);
 #endif
 }
+
+TEST(test_growing_objects_reuse_what_was_freed)
+{
+  struct arena *a = arena_open(0);
+  for (int i = 0; i < 100; i++) {
+    char *grown = arena_realloc(a, arena_realloc(a, NULL, 0, 1024), 1024, 65536);
+    assert_true(grown - (char *)a < 3 * 65536);
+    assert_non_null(arena_realloc(a, NULL, 0, 16)); /* stays behind it */
+    arena_realloc(a, grown, 65536, 0);
+  }
+}
