@@ -24,7 +24,7 @@ struct test {
   struct script_cache *cache; /* compiled Lua chunks of this process; NULL until its first run */
 };
 
-/* Repeats a run that has been reported, for its report or diagram. */
+/* Makes a run with its report, diagram or store. */
 static void run_drawn(const struct test *t, const struct lab_task *task, struct lab_config *config, struct lab_result *result)
 {
   struct buf about = {0};
@@ -37,6 +37,7 @@ static void run_drawn(const struct test *t, const struct lab_task *task, struct 
   struct lab_pictures pictures = {
       .report = task->flags & LAB_TASK_REPORT ? t->options->report : NULL,
       .diagram = task->flags & LAB_TASK_DIAGRAM ? t->options->diagram : NULL,
+      .store = task->flags & LAB_TASK_STORE ? task->keep : NULL,
       .about = about.data,
       .command = command.data,
   };
@@ -59,7 +60,7 @@ static void run(void *arg, const struct lab_task *task, struct lab_result *resul
   }
   struct lab_scenario scenario = {0};
   if (lab_task_apply(task, &config, &scenario, result)) {
-    if (task->flags & (LAB_TASK_REPORT | LAB_TASK_DIAGRAM)) {
+    if (task->flags & (LAB_TASK_REPORT | LAB_TASK_DIAGRAM | LAB_TASK_STORE)) {
       run_drawn(t, task, &config, result);
     } else {
       lab_trial(&config, t->cache, result);
@@ -101,8 +102,9 @@ static int run_campaign(struct test_options *o, int argc, char **argv)
   if (o->watch && o->tasks_fd < 0 && !watch_fork_on_save(&o->lab)) {
     return LAB_EXIT_BROKEN;
   }
-  if (!test_options_read_script(o)) {
-    return LAB_EXIT_UNKNOWN;
+  int status = test_options_read_script(o);
+  if (status != 0) {
+    return status;
   }
   if (o->tasks_fd >= 0) {
     lab_worker_serve(
@@ -118,6 +120,9 @@ static int run_campaign(struct test_options *o, int argc, char **argv)
       .shrink = o->shrink,
       .replays = o->replay_file != NULL,
       .keep = o->keep,
+      .store = o->store,
+      .real_time = o->program.program.real_time,
+      .node_options = buf_slice(&o->node_options),
       .report = o->report,
       .diagram = o->diagram,
       .json = o->json,

@@ -15,6 +15,7 @@
 #include "app/read_file.h"
 #include "base/buf.h"
 #include "lab/campaign/infer.h"
+#include "lab/campaign/report.h"
 #include "lab/run/print.h"
 
 #define JOBS_MAX     1024
@@ -32,6 +33,8 @@ enum {
   GIVEN_SEED = 1 << 26,
   GIVEN_SEEDS = 1 << 27,
   GIVEN_SHRINK = 1 << 28,
+  GIVEN_TEST_COUNT = 1 << 29,
+  OF_NODE = 1 << 30, /* says how a node is started, so a replay needs it, too */
 };
 
 /* ---- values with a syntax of their own ---- */
@@ -176,6 +179,13 @@ static bool parse_distribution(const struct option_row *row, const char *text, v
   return good;
 }
 
+/* With a rate of 0, Maelstrom's tutorial watches an idle cluster. */
+static bool parse_rate(const struct option_row *row, const char *text, void *field)
+{
+  *(double *)field = 0;
+  return strcmp(text, "0") == 0 || strcmp(text, "0.0") == 0 || option_rate(row, text, field);
+}
+
 static bool parse_shrink(const struct option_row *row, const char *text, void *field)
 {
   (void)text;
@@ -224,11 +234,13 @@ static bool parse_test_count(const struct option_row *row, const char *text, voi
 
 static const struct option_row rows[] = {
     {.help = "Usage: vortex-lua test [options] SCRIPT [-- ARGS...]\n"
+             "       vortex-lua test [options] --bin PROGRAM [-- ARGS...]\n"
              "\n"
              "Runs SCRIPT as every node of a simulated cluster, on virtual time: clients load\n"
              "it, faults disturb it, and what the clients saw is judged as Maelstrom would.\n"
              "The same seed gives the same run, always. A command line of Maelstrom moves over\n"
              "as it is: `maelstrom test ... --bin X` becomes `vortex-lua test ... --bin X`.\n"
+             "PROGRAM is a node in any language (docs/your-own-node.md).\n"
              "\n"
              "Without -w and --node-count, those of the first such command line in SCRIPT's\n"
              "leading comment are taken; with -w from there, --consistency-models, too.\n"
@@ -241,7 +253,7 @@ static const struct option_row rows[] = {
              "txn-list-append or txn-rw-register; or a file\n"
              "with one of your own, such as ./mine.lua\n"
              "(docs/workloads.md)"},
-    {"--rate", "HZ", option_rate, RUN(rate), .max = RATE_MAX, .flags = LAB_GIVEN_RATE,
+    {"--rate", "HZ", parse_rate, RUN(rate), .max = RATE_MAX, .flags = LAB_GIVEN_RATE,
      .help = "operations per second, all clients together\n"
              "(default: 5)"},
     {"--time-limit", "SECONDS", option_positive_seconds, RUN(time_limit_ns), .flags = LAB_GIVEN_TIME_LIMIT,
@@ -267,7 +279,7 @@ static const struct option_row rows[] = {
     {"--strict", NULL, option_flag, RUN(strict), .help = "what Maelstrom lets pass with a warning is an error"},
     {.help = "\nCluster:"},
     {"--bin", "FILE", option_text, AT(bin), .flags = WITH_REPLAY,
-     .help = "SCRIPT, in Maelstrom's way; what stands behind the\n"
+     .help = "PROGRAM or SCRIPT; what stands behind the\n"
              "options are its arguments then. If FILE is\n"
              "vortex-lua, SCRIPT is the first of them"},
     {"--node-count", "N", parse_node_count, AT(lab), .max = SIM_NODES_MAX, .flags = LAB_GIVEN_NODES,
@@ -288,7 +300,19 @@ static const struct option_row rows[] = {
     {"--late-reply", "SECONDS", option_seconds, RUN(late_reply_ns),
      .help = "drop answers to requests older than this\n"
              "(default: 4.5; 0: never)"},
-    {"--lua-path", "DIR", option_text, RUN(library), .flags = WITH_REPLAY, .help = "take vortex's own Lua files from DIR"},
+    {"--lua-path", "DIR", option_text, RUN(library), .flags = WITH_REPLAY | OF_NODE, .help = "take vortex's own Lua files from DIR"},
+    {.help = "\nPrograms:"},
+    {"--process", NULL, option_flag, AT(program.of_script), .flags = WITH_REPLAY | OF_NODE,
+     .help = "run SCRIPT as a program, a process for each node"},
+    {"--real-time", NULL, option_flag, AT(program.program.real_time), .flags = WITH_REPLAY | OF_NODE,
+     .help = "processes on the real clock, without ptrace: runs\n"
+             "do not repeat, and --jobs can be high"},
+    {"--env", "NAME[=VALUE]", test_program_parse_env, AT(program), .flags = WITH_REPLAY | OF_NODE,
+     .help = "give the nodes this variable (default: PATH, HOME\n"
+             "and those that locate interpreters)"},
+    {"--cwd", "DIR", option_path, AT(program.program.cwd), .flags = WITH_REPLAY | OF_NODE,
+     .help = "start all nodes in DIR (default: each in an empty\n"
+             "folder, which outlasts a kill)"},
     {.help = "\nFaults:"},
     {"--nemesis", "KIND[:TARGET],...", parse_nemesis, AT(lab),
      .help = "what happens to the cluster, each on a schedule\n"
@@ -308,7 +332,9 @@ static const struct option_row rows[] = {
              "from A to B. The seed also draws what was not\n"
              "given: rate, latency, concurrency, node count,\n"
              "..., and which of the faults take part"},
-    {"--test-count", "N", parse_test_count, .flags = THIS_ONCE, .help = "the same as --seeds N"},
+    {"--test-count", "N", parse_test_count, .flags = THIS_ONCE | GIVEN_TEST_COUNT,
+     .help = "the same as --seeds N; but for a program no\n"
+             "settings are drawn"},
     {"--budget", "TIME", option_duration, AT(budget_ns), .flags = THIS_ONCE,
      .help = "a campaign of as many seeds as fit in 30s, 5m, 1h;\n"
              "from --seed or --seeds on, or from 1 on"},
@@ -338,6 +364,9 @@ static const struct option_row rows[] = {
      .help = "write DIR/seed-N/: history, messages, logs of the\n"
              "nodes, report. In a campaign, of the first 20 seeds\n"
              "that fail. A scenario goes there, too"},
+    {"--store", "DIR", option_path, AT(store), .flags = WITH_REPLAY,
+     .help = "write every run as Maelstrom does: DIR/latest/ has\n"
+             "results.edn, history.edn, node-logs, messages.svg"},
     {"--until", "SECONDS", option_positive_seconds, RUN(until_ns), .flags = WITH_REPLAY,
      .help = "stop the run at this time, and judge it so far"},
     {"--node", "NAME,...", parse_view, .flags = WITH_REPLAY,
@@ -380,6 +409,10 @@ static bool take(const struct option_row *row, const char *text, void *target, c
   }
   if (!(row->flags & THIS_ONCE)) {
     keep_words(o, words, 0, count);
+  }
+  for (int i = 0; i < count && (row->flags & OF_NODE); i++) {
+    lab_quote(words[i], &o->node_options);
+    buf_append_char(&o->node_options, ' ');
   }
   return option_store(row, text, o);
 }
@@ -504,13 +537,38 @@ static bool open_replay(struct test_options *o)
 static bool settle_replay(struct test_options *o)
 {
   if (!(o->given & GIVEN_SHRINK)) {
-    o->shrink = o->first == o->last && o->replay_file == NULL && o->lab.base.until_ns == 0;
+    o->shrink = o->first == o->last && o->replay_file == NULL && o->lab.base.until_ns == 0 && o->lab.base.rate > 0;
   }
   if (o->replay_file != NULL && o->about_run != NULL) {
     lab_print(stderr, "vortex-lua: %s cannot be given with --replay: the file says all about the run", o->about_run);
     return false;
   }
   return o->replay_file == NULL || open_replay(o);
+}
+
+static bool settle_program(struct test_options *o)
+{
+  if (!test_program_settle(&o->program, &o->lab.base, o->bin != NULL)) {
+    return false;
+  }
+  if (o->lab.base.program != NULL && !o->program.of_script) {
+    buf_append_str(&o->node_options, "--bin ");
+    o->swarm &= !(o->given & GIVEN_TEST_COUNT);
+  }
+  return true;
+}
+
+/* Under the name maelstrom there is a store, which scripts around it read. */
+static bool settle_store(struct test_options *o)
+{
+  if (o->store != NULL && o->keep != NULL) {
+    lab_print(stderr, "vortex-lua: --store and --keep exclude each other: a store has all files of --keep");
+    return false;
+  }
+  if (o->store == NULL && o->keep == NULL && strcmp(basename(o->command[0]), "maelstrom") == 0) {
+    o->store = "store";
+  }
+  return true;
 }
 
 /* Parses the option with which a campaign starts a worker process; it is for internal use, and not in the help. Returns the index of the
@@ -530,8 +588,11 @@ static enum options_result parse_all(struct test_options *o, int argc, char **ar
   int rest;
   keep_words(o, argv, 0, 2);
   enum options_result result = command_line_parse(&command_line, o, argc - skipped, argv + skipped, &rest);
-  return result != OPTIONS_RUN || (take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o)) ? result
-                                                                                                                      : OPTIONS_BAD;
+  if (result != OPTIONS_RUN) {
+    return result;
+  }
+  bool good = take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o) && settle_program(o) && settle_store(o);
+  return good ? OPTIONS_RUN : OPTIONS_BAD;
 }
 
 /* Warns about options that the workload does not use. Maelstrom accepts them, too, and its command lines have to work here. A user's own
@@ -540,6 +601,9 @@ static void warn_unused_options(const struct lab_options *o)
 {
   struct lab_config c;
   lab_draw(o, 0, false, &c);
+  if (c.rate == 0) {
+    lab_print(stderr, "vortex-lua: --rate 0: there is no load, so the verdict says little");
+  }
   if (strpbrk(c.workload, "./") != NULL) {
     return;
   }
@@ -575,16 +639,25 @@ enum options_result test_options_parse(struct test_options *o, int argc, char **
   return parse_all(o, argc, argv);
 }
 
-bool test_options_read_script(struct test_options *o)
+int test_options_read_script(struct test_options *o)
 {
   struct lab_header *header = &o->lab.header;
-  lab_header_read(o->lab.base.script, header);
+  bool is_lua = o->lab.base.program == NULL || o->program.of_script;
+  if (is_lua) {
+    lab_header_read(o->lab.base.script, header);
+  }
   if (o->tasks_fd >= 0) {
     const char *workload = getenv(WORKLOAD_VARIABLE);
     snprintf(header->workload, sizeof header->workload, "%s", workload != NULL ? workload : "");
-    return true;
+    return 0;
   }
-  if (!(o->lab.given & LAB_GIVEN_WORKLOAD) && header->workload[0] == '\0') {
+  if (o->lab.base.program != NULL && !test_program_try(&o->program, &o->lab.base)) {
+    return LAB_EXIT_BROKEN;
+  }
+  if (o->program.program.real_time && o->shrink && (o->given & GIVEN_SHRINK)) {
+    lab_print(stderr, "vortex-lua: --shrink has no effect: runs on the real clock do not repeat");
+  }
+  if (is_lua && !(o->lab.given & LAB_GIVEN_WORKLOAD) && header->workload[0] == '\0') {
     enum lab_inference inference = lab_infer_workload(&o->lab.base, header->workload, sizeof header->workload);
     if (inference == LAB_INFERRED) {
       lab_print(stderr, "vortex-lua: the script's handlers fit the workload %s; -w names another", header->workload);
@@ -592,19 +665,21 @@ bool test_options_read_script(struct test_options *o)
       lab_print(stderr, "vortex-lua: the script's handlers fit no built-in workload, so it is tested as lin-kv; -w ./FILE.lua names your "
                         "own (vortex-lua new writes an example)");
     } else if (inference == LAB_INFER_INTERRUPTED) {
-      return false;
+      return LAB_EXIT_UNKNOWN;
     }
   }
   setenv(WORKLOAD_VARIABLE, header->workload, 1);
   if (o->replay_file == NULL) {
     warn_unused_options(&o->lab);
   }
-  return true;
+  return 0;
 }
 
 void test_options_free(struct test_options *o)
 {
   lab_scenario_free(&o->replay);
   buf_free(&o->view);
+  buf_free(&o->node_options);
+  test_program_free(&o->program);
   free(o->command);
 }

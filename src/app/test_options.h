@@ -3,6 +3,7 @@
 #define VORTEX_APP_TEST_OPTIONS_H
 
 #include "app/command_line.h"
+#include "app/test_program.h"
 #include "lab/campaign/swarm.h"
 #include "lab/scenario/scenario.h"
 
@@ -16,6 +17,7 @@ struct test_options {
   uint64_t budget_ns; /* real time for the campaign; 0 = no limit */
   unsigned jobs;
   const char *keep; /* folder of --keep; NULL = none */
+  const char *store;
   const char *report;
   const char *diagram;
   const char *json;
@@ -32,6 +34,8 @@ struct test_options {
   unsigned given;        /* the flags of all given options */
   const char *about_run; /* a given option that describes the run; NULL = none */
   const char *bin;
+  struct test_program program;
+  struct buf node_options; /* lab_campaign.node_options */
 
   int tasks_fd, results_fd; /* set in a worker process; else -1 */
 };
@@ -40,7 +44,8 @@ struct test_options {
 enum options_result test_options_parse(struct test_options *o, int argc, char **argv);
 void test_options_free(struct test_options *o);
 
-/* Completes the options from the script: its leading comment, or else its handlers. False: interrupted. */
-bool test_options_read_script(struct test_options *o);
+/* Completes the options from the script: its leading comment, or else its handlers. Of a program: tries to start it. Returns 0, or an exit
+ * status. */
+int test_options_read_script(struct test_options *o);
 
 #endif

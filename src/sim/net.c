@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/error.h"
 #include "base/memory.h"
 #include "sim/internal.h"
 #include "sim/random.h"
@@ -112,6 +113,26 @@ static bool has_other_keys(struct slice line)
   return false;
 }
 
+static bool unquote(struct slice *value)
+{
+  if (value->len < 2 || value->ptr[0] != '"') {
+    return false;
+  }
+  *value = slice_of(value->ptr + 1, value->len - 2);
+  return true;
+}
+
+bool sim_scan_leniently(struct slice line, struct buf *scratch, struct json_envelope *e, struct json_error *error)
+{
+  int result = json_envelope_scan(line, scratch, e, error);
+  if (result != ERROR_ENVELOPE) {
+    return result == 0;
+  }
+  *e = (struct json_envelope){.type = SLICE("")};
+  return json_find(line, {SLICE("src"), &e->src}, {SLICE("dest"), &e->dest}, {SLICE("body"), &e->body}) && unquote(&e->src) &&
+         unquote(&e->dest) && e->body.len > 0 && e->body.ptr[0] == '{';
+}
+
 static const char *reject_reason(struct sim *sim, const struct sim_endpoint *from, struct slice line, struct json_envelope *e,
                                  struct sim_endpoint **to)
 {
@@ -123,13 +144,14 @@ static const char *reject_reason(struct sim *sim, const struct sim_endpoint *fro
   if (memchr(line.ptr, '\n', line.len) != NULL) {
     return "a newline within";
   }
-  if (json_envelope_scan(line, &sim->net.scratch, e, &error) != 0) {
+  if (from->lenient ? !sim_scan_leniently(line, &sim->net.scratch, e, &error)
+                    : json_envelope_scan(line, &sim->net.scratch, e, &error) != 0) {
     return error.reason;
   }
   if (!is_plain(line, e) && has_other_keys(line)) {
     return "a key beside src, dest, body and id";
   }
-  if (!slice_equal(e->src, name_of(from))) {
+  if (from->lenient ? dict_get(&sim->net.endpoints, e->src) == NULL : !slice_equal(e->src, name_of(from))) {
     return "src is not the id of this node";
   }
   *to = dict_get(&sim->net.endpoints, e->dest);
@@ -161,7 +183,7 @@ static void deliver(void *arg)
   struct json_envelope *e = &p->envelope;
   if (!p->scanned) {
     struct json_error error;
-    int bad = json_envelope_scan(line, &sim->net.names, e, &error);
+    bool bad = !sim_scan_leniently(line, &sim->net.names, e, &error);
     assert(!bad);
     (void)bad;
   }
@@ -174,6 +196,7 @@ static void deliver(void *arg)
     tell(sim, SIM_CUT, p->id, e->src, e->dest, line, NULL);
   } else {
     sim->stats.delivered++;
+    sim->stats.server_delivered += p->from_kind != SIM_CLIENT && to->kind != SIM_CLIENT;
     tell(sim, SIM_DELIVERED, p->id, e->src, e->dest, line, NULL);
     to->receive(to->self, line, e);
   }
@@ -316,6 +339,9 @@ void sim_send(struct sim *sim, struct sim_endpoint *from, struct slice line)
     return;
   }
   assert(to != NULL);
+  if (from->lenient) { /* a request that is passed on with its client's name travels as the client's, as in Maelstrom */
+    from = dict_get(&net->endpoints, e.src);
+  }
   bool servers = from->kind != SIM_CLIENT && to->kind != SIM_CLIENT;
   uint64_t id = ++net->next_id;
   sim->stats.sent++;

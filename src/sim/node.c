@@ -51,7 +51,8 @@ struct sim_node {
   struct sim *sim;
   const struct sim_factory *factory;
   struct sim_endpoint endpoint;
-  struct node *node; /* NULL = dead */
+  const struct sim_service *service;
+  void *node; /* its `self`; NULL = dead */
   struct sim_disk *disk;
   struct node_disk disk_ops;
   bool runs_children;
@@ -84,6 +85,37 @@ struct sim_node {
   size_t held_bytes;
   struct sim_event *refill; /* delivers more of the held lines; NULL = none */
 };
+
+/* ---- a struct node as the service ---- */
+
+static void receive_in_node(void *self, struct slice line, const struct json_envelope *e, uint64_t arrival_ns)
+{
+  if (e != NULL) {
+    node_receive_scanned(self, line, e, arrival_ns);
+  } else {
+    node_receive(self, line, arrival_ns);
+  }
+}
+
+static void wake_node(void *self)
+{
+  node_wake(self);
+}
+
+static void resume_node(void *self, uint64_t paused_ns, size_t held_bytes)
+{
+  node_resumed(self, paused_ns, held_bytes);
+}
+
+static bool has_stopped(void *self, bool *by_disk)
+{
+  bool stopped = node_state(self) == NODE_STOPPED;
+  *by_disk = stopped && node_failed_by_disk(self);
+  return stopped;
+}
+
+static const struct sim_service node_service = {
+    .receive = receive_in_node, .wake = wake_node, .resume = resume_node, .stopped = has_stopped};
 
 /* ---- clocks ---- */
 
@@ -170,7 +202,7 @@ static void wake(void *arg)
   }
   sn->wanted_ns = UINT64_MAX;
   sn->woke_ns = sn->sim->now_ns;
-  node_wake(sn->node);
+  sn->service->wake(sn->node);
   check_exited(sn);
 }
 
@@ -199,11 +231,12 @@ static void end_broken(void *arg)
 /* Removes a node whose process has ended: its on_init failed, or it stopped. Call it after each call into the node. */
 static void check_exited(struct sim_node *sn)
 {
-  if (sn->node == NULL || sn->ending == sn->incarnation || node_state(sn->node) != NODE_STOPPED) {
+  bool by_disk = false;
+  if (sn->node == NULL || sn->ending == sn->incarnation || sn->service->stopped == NULL || !sn->service->stopped(sn->node, &by_disk)) {
     return;
   }
   bool told = sim_disk_failures(sn->disk) > sn->disk_failures;
-  if (node_failed_by_disk(sn->node) && told && sn->complained) {
+  if (by_disk && told && sn->complained) {
     post_end(sn, end_broken);
   } else {
     sim_node_exit(sn);
@@ -318,7 +351,7 @@ static void receive(void *self, struct slice line, const struct json_envelope *e
   if (sn->paused || sn->held_bytes > 0) {
     hold(sn, line);
   } else {
-    node_receive_scanned(sn->node, line, e, local_now(sn));
+    sn->service->receive(sn->node, line, e, local_now(sn));
     check_exited(sn);
   }
 }
@@ -336,7 +369,7 @@ static void read_pipe(struct sim_node *sn, uint64_t arrival_ns)
     list_remove(&h->link);
     sn->held_bytes -= h->len + 1;
     sim_set_origin(sn->sim, h->origin);
-    node_receive(sn->node, slice_of(h->line, h->len), arrival_ns);
+    sn->service->receive(sn->node, slice_of(h->line, h->len), NULL, arrival_ns);
     free(h);
   }
   sim_set_origin(sn->sim, 0);
@@ -366,7 +399,8 @@ struct sim_node *sim_node_new(struct sim *sim, unsigned index, const char *name,
   struct sim_node *sn = memory_must(calloc(1, sizeof *sn));
   sn->sim = sim;
   sn->factory = factory;
-  sn->endpoint = (struct sim_endpoint){.kind = SIM_NODE, .index = index, .self = sn, .receive = receive};
+  sn->service = factory->service != NULL ? factory->service : &node_service;
+  sn->endpoint = (struct sim_endpoint){.kind = SIM_NODE, .index = index, .self = sn, .receive = receive, .lenient = sn->service->lenient};
   int len = snprintf(sn->endpoint.name, sizeof sn->endpoint.name, "%s", name);
   assert(len > 0 && (size_t)len < sizeof sn->endpoint.name);
   (void)len;
@@ -482,6 +516,9 @@ void sim_node_pause(struct sim_node *sn)
   sn->paused = true;
   sn->paused_ns = local_now(sn);
   sn->pauses++;
+  if (sn->service->pause != NULL) {
+    sn->service->pause(sn->node);
+  }
   cancel(sn, &sn->refill);
   sim_disk_hold(sn->disk, true);
   cancel(sn, &sn->wake);
@@ -494,7 +531,7 @@ void sim_node_resume(struct sim_node *sn)
   }
   tell(sn, "resume");
   sn->paused = false;
-  node_resumed(sn->node, sn->paused_ns, sn->held_bytes < PIPE_BYTES ? sn->held_bytes : PIPE_BYTES);
+  sn->service->resume(sn->node, sn->paused_ns, sn->held_bytes < PIPE_BYTES ? sn->held_bytes : PIPE_BYTES);
   read_pipe(sn, sn->paused_ns);
   /* A node that is about to end gets no more results from its disk. */
   if (sn->ending != sn->incarnation) {

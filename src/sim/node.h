@@ -10,16 +10,28 @@
 
 struct sim_node;
 
+/* How a node drives what runs in it. `self` is the result of sim_factory.start. Times are those of the node's clock. */
+struct sim_service {
+  void (*receive)(void *self, struct slice line, const struct json_envelope *e, uint64_t arrival_ns); /* e: NULL = not scanned */
+  void (*wake)(void *self);
+  void (*pause)(void *self); /* may be NULL */
+  void (*resume)(void *self, uint64_t paused_ns, size_t held_bytes);
+  bool (*stopped)(void *self, bool *by_disk); /* asked after each call; NULL = it calls sim_node_exit */
+  bool lenient;                               /* sim_endpoint.lenient */
+};
+
 /* Creates and destroys the service in a node. */
 struct sim_factory {
   void *self;
 
-  /* Called when a node starts for the `incarnation`th time (from 1). Creates the struct node with this env (copied by node_new) and
+  /* Called when a node starts for the `incarnation`th time (from 1). Creates the service with a copy of this env and
    * returns it; the factory keeps ownership. NULL = it cannot start: the node stays dead, and sim_node_failed() is true. */
-  struct node *(*start)(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env);
+  void *(*start)(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env);
 
   /* Called when the node is killed: frees the service without running any more of its code. */
   void (*end)(void *self, unsigned index);
+
+  const struct sim_service *service; /* NULL = start returns a struct node */
 };
 
 /* Creates a dead node named `name` with an empty disk. It joins the network, but messages to it are lost until it starts. Copies name;

@@ -62,6 +62,12 @@ uint64_t sim_now(const struct sim *sim)
   return sim->now_ns;
 }
 
+uint64_t sim_next_ns(const struct sim *sim)
+{
+  const struct heap_entry *first = heap_min(&sim->events);
+  return first != NULL ? first->deadline : UINT64_MAX;
+}
+
 /* ---- events ---- */
 
 void sim_push(struct sim *sim, struct sim_event *e, uint64_t at_ns, uint64_t key)

@@ -80,6 +80,9 @@ void sim_free(struct sim *sim);
 /* Virtual time in ns. Starts at one second, so that 0 can mean "never". */
 uint64_t sim_now(const struct sim *sim);
 
+/* The time of the next event; UINT64_MAX = none. */
+uint64_t sim_next_ns(const struct sim *sim);
+
 typedef void (*sim_fn)(void *arg);
 struct sim_event;
 
@@ -137,6 +140,7 @@ struct sim_endpoint {
   unsigned index; /* index of a node; for a client, any number chosen by its owner */
   void *self;     /* argument for receive */
   bool mute;      /* a line from it was rejected, so everything it sends is dropped */
+  bool lenient;   /* may send what Maelstrom allows and our nodes never write: any object as a body, and the src of another */
   bool down;      /* a dead node: its name is known, and messages to it are lost */
 
   /* Receives a line (without its newline, which follows it) and its envelope. Both are borrowed for the call. May send, post and leave. */
@@ -152,6 +156,9 @@ void sim_leave(struct sim *sim, struct sim_endpoint *e);
  * not a single line of JSON, an invalid envelope or one with other keys, a wrong src, or an unknown dest. Borrows line. */
 void sim_send(struct sim *sim, struct sim_endpoint *from, struct slice line);
 
+/* As json_envelope_scan, but accepts any object as the body. If its type or an id is not as the protocol says, all three are empty. */
+bool sim_scan_leniently(struct slice line, struct buf *scratch, struct json_envelope *e, struct json_error *error);
+
 /* Effects of faults on the network. `from` and `to` are node indices. Messages of clients and services are never lost, duplicated or
  * cut. */
 void sim_net_cut(struct sim *sim, unsigned from, unsigned to, bool cut); /* checked where and when a message arrives */
@@ -164,8 +171,9 @@ struct sim_stats {
   uint64_t sent; /* messages sent */
   uint64_t delivered;
   uint64_t server_messages; /* sent messages between nodes, or between nodes and services */
-  uint64_t lost;            /* by random loss */
-  uint64_t cut;             /* by partitions */
+  uint64_t server_delivered;
+  uint64_t lost; /* by random loss */
+  uint64_t cut;  /* by partitions */
   uint64_t duplicated;
   uint64_t gone;    /* the receiver had left or was dead */
   uint64_t refused; /* lines that Maelstrom would reject; their senders are mute */

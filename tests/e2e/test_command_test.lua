@@ -86,7 +86,7 @@ end
 function TestOptions.test_values_that_make_no_sense()
   local script = scratch.script(ECHO)
   for _, case in ipairs {
-    { "--rate", "0", "above 0" },
+    { "--rate", "-1", "above 0" },
     { "--rate", "many", "number" },
     { "--time-limit", "0", "seconds" },
     { "--time-limit", "-1", "seconds" },

@@ -8,13 +8,13 @@ local M = {}
 
 ---The grid of the modules. A module includes what it stands on directly, and otherwise only what lies below that.
 local STACK = {
-  "app     app     app     app     app   app",
-  "lab     lab     lab     lab     lab   cluster",
-  "check   script  script  script  sim   cluster",
-  "check   replica replica replica sim   host",
-  "check   raft    wal     node    node  node",
-  "check   raft    wal     json    json  json",
-  "base    base    base    base    base  base",
+  "app     app     app     app     app     app   app",
+  "lab     lab     lab     lab     lab     lab   cluster",
+  "process check   script  script  script  sim   cluster",
+  "process check   replica replica replica sim   host",
+  "process check   raft    wal     node    node  node",
+  "process check   raft    wal     json    json  json",
+  "base    base    base    base    base    base  base",
 }
 
 ---Folders of lab. Each includes only those behind it.
@@ -23,6 +23,7 @@ local LAB = { "campaign", "shrink", "pool", "run", "scenario", "checkers", "hist
 local TASKS = {
   app = "main and the command line: connects the others",
   cluster = "what serve adds: connections of members and clients, HTTP, TLS, handshake, membership",
+  process = "any program as a node, on virtual time or the real clock",
   host = "one process on libuv: stdin, signals, disk",
   script = "Lua: a lua_State for each node, tasks, the vortex module, JSON to Lua values and back",
   sim = "the simulated world: virtual time, network, disks, faults",

@@ -14,16 +14,17 @@ local MODULES = {
   script = { "replica", "node", "json", "base" },
   host = { "node", "wal", "json", "base" },
   cluster = { "host", "node", "json", "base" },
+  process = { "base" },
   sim = { "node", "wal", "json", "base" },
   ["lab/history"] = { "script", "sim", "json", "base" },
   ["lab/checkers"] = { "lab/history", "script", "check", "json", "base" },
   ["lab/scenario"] = { "lab/checkers", "lab/history", "sim", "json", "base" },
-  ["lab/run"] = { "lab/scenario", "lab/checkers", "lab/history", "script", "sim", "replica", "node", "raft", "json", "base" },
+  ["lab/run"] = { "lab/scenario", "lab/checkers", "lab/history", "script", "sim", "process", "replica", "node", "raft", "json", "base" },
   ["lab/pool"] = { "lab/run", "lab/scenario", "lab/checkers", "lab/history", "base" },
   ["lab/shrink"] = { "lab/pool", "lab/run", "lab/scenario", "lab/checkers", "lab/history", "json", "base" },
   ["lab/campaign"] = { "lab/shrink", "lab/pool", "lab/run", "lab/scenario", "lab/checkers", "lab/history", "json", "base" },
   app = { "lab/campaign", "lab/shrink", "lab/pool", "lab/run", "lab/scenario", "lab/checkers", "lab/history", "cluster", "host", "sim",
-    "script", "replica", "node", "raft", "wal", "json", "check", "base" },
+    "process", "script", "replica", "node", "raft", "wal", "json", "check", "base" },
 }
 
 ---Headers that reach outside, and the modules that may include them. What pure modules really call is the purity lint's.
@@ -34,16 +35,16 @@ local LIBRARIES = {
   { "^luaconf%.h$", "script", "lab", "app" },
   { "^luv/", "app" },
   { "^uv%.h$", "host", "cluster", "app" },
-  { "^sys/socket%.h$", "host", "cluster", "app" },
+  { "^sys/socket%.h$", "host", "process", "cluster", "app" },
   { "^netinet/", "host", "cluster", "app" },
   { "^arpa/", "host", "cluster", "app" },
   { "^pthread%.h$", "host", "cluster", "app" },
   { "^threads%.h$", "host", "cluster", "app" },
-  { "^time%.h$", "host", "cluster", "script", "lab", "app" },
-  { "^sys/time%.h$", "host", "cluster", "lab", "app" },
-  { "^fcntl%.h$", "host", "cluster", "lab", "app" },
-  { "^unistd%.h$", "host", "cluster", "script", "lab", "app" },
-  { "^signal%.h$", "host", "cluster", "script", "lab", "app" },
+  { "^time%.h$", "host", "process", "cluster", "script", "lab", "app" },
+  { "^sys/time%.h$", "host", "process", "cluster", "lab", "app" },
+  { "^fcntl%.h$", "host", "process", "cluster", "lab", "app" },
+  { "^unistd%.h$", "host", "process", "cluster", "script", "lab", "app" },
+  { "^signal%.h$", "host", "process", "cluster", "script", "lab", "app" },
 }
 
 local function contains(list, wanted, from)

@@ -13,7 +13,7 @@ target_link_libraries(test_raft_helpers PUBLIC vortex_raft test_main)
 add_executable(test_raft_steps raft/steps.c)
 target_link_libraries(test_raft_steps PRIVATE test_raft_helpers)
 
-foreach(module base json raft wal check node replica script host cluster sim lab/history lab/checkers lab/scenario lab/run lab/pool lab/shrink lab/campaign)
+foreach(module base json raft wal check node replica script host cluster process sim lab/history lab/checkers lab/scenario lab/run lab/pool lab/shrink lab/campaign)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/*_test.c)
   string(REPLACE / _ prefix ${module})
   string(REPLACE / . label ${module})

@@ -83,6 +83,9 @@ local function line(event)
   return text .. (event.final and ", :final? true}\n" or "}\n")
 end
 
+--- The text of a JSON value.
+M.value = print_value
+
 --- The text of a history.
 ---@param history vortex.Event[]
 ---@return string

@@ -12,7 +12,7 @@ local M = {}
 ---@field verdict { valid: vortex.Validity, reason: string, events: integer[]?, proof: string[]?, text: string }
 
 ---@class vortex.lab.Picture
----@field form "diagram"|"report"
+---@field form "diagram"|"report"|"results"
 ---@field about string the run in one line
 ---@field command string that shows it again
 ---@field files table<string, string> what lies in src/lab/page, by name
@@ -36,6 +36,8 @@ end
 function M.draw(run, how)
   if how.form == "report" then
     return require("vortex.lab.html_report").write(run, how)
+  elseif how.form == "results" then
+    return require("vortex.lab.results").text(run)
   end
   return diagram.draw(
     diagram_scope.new(run, { messages = M.LIMITS.story, story = M.LIMITS.story }),

@@ -219,11 +219,12 @@ function M.summary(counts, result, facts, lines)
     local first = facts.first_error and ", the first: " .. format.shortened(facts.first_error, 100) or ""
     lines[#lines + 1] = LABEL:format "logs" .. format.plural(facts.errors_logged, "error", "errors") .. first
   end
+  local programs = facts.programs or {}
   if facts.virtual_ns then
-    lines[#lines + 1] = LABEL:format "time" .. ("%.1f s virtual"):format(facts.virtual_ns / 1e9)
+    lines[#lines + 1] = LABEL:format "time" .. ("%.1f s %s"):format(facts.virtual_ns / 1e9, programs.real_time and "real" or "virtual")
   end
-  if facts.trace then
-    lines[#lines + 1] = LABEL:format "trace" .. facts.trace
+  if facts.trace and not programs.real_time then
+    lines[#lines + 1] = LABEL:format "trace" .. facts.trace .. (programs.hazard and "; may not repeat: " .. programs.hazard or "")
   end
 end
 

@@ -107,6 +107,7 @@ function M.check(history, test, add)
     lines = {},
     warnings = warnings_of(found),
     stable = found.stable_latencies,
+    set = found,
   }
   if found.valid == false then
     result.kind = "lost-element"

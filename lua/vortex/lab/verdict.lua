@@ -32,6 +32,7 @@ local M = {}
 ---@field missed? integer the place in the scenario of an operation that never began
 ---@field raft? vortex.lab.RaftFacts of scripts that use Raft
 ---@field journal? vortex.lab.Journal if it was asked for
+---@field programs? { real_time: boolean, slow_start: boolean, overload: string?, hazard: string? } if the nodes are processes
 ---@field virtual_ns? integer
 ---@field trace? string
 
@@ -225,7 +226,7 @@ end
 local CRASH_KINDS = { ["ended"] = "crash", ["ran away"] = "runaway", ["did not start again"] = "no-start" }
 
 -- Reports failures of nodes. Those that differ only in numbers, such as times and names, are told once.
-local function failures(test, entries, problems, kind)
+local function failures(test, entries, problems, kind, most_lines)
   local groups, by_text = {}, {}
   for _, entry in ipairs(entries) do
     local text = (entry.what .. (entry.text or "")):gsub("%d+", "")
@@ -243,7 +244,7 @@ local function failures(test, entries, problems, kind)
     local crash = table.remove(group, 1)
     local lines = {}
     for line in (crash.text or ""):gmatch "[^\n]+" do
-      if #lines < TEXT_LINES then
+      if #lines < (most_lines or TEXT_LINES) then
         lines[#lines + 1] = line
       end
     end
@@ -286,7 +287,7 @@ local function surroundings(test, facts, problems)
   if facts.started and #facts.started > 0 then
     problems[#problems + 1] = problem("no-init", "no answer to init from " .. node_names(test, facts.started))
   end
-  failures(test, facts.crashes or {}, problems)
+  failures(test, facts.crashes or {}, problems, nil, facts.programs and math.huge)
   failures(test, test.setup_failures or {}, problems, "set-up")
 end
 
@@ -419,6 +420,23 @@ local function excuse_full(test, full, problems)
   return rest
 end
 
+-- Adds what concerns processes: the state of the machine, and where Maelstrom would judge otherwise.
+local function consider_programs(programs, problems, warnings)
+  if programs.slow_start then
+    warnings[#warnings + 1] = "init took more than 10 s; Maelstrom does not wait so long"
+  end
+  if #problems == 1 and problems[1].kind == "no-answer" then
+    table.insert(problems[1].lines, "Maelstrom does not check that nodes recover, and would call this run valid")
+  end
+  if programs.overload then
+    for _, entry in ipairs(problems) do
+      entry.valid = "unknown"
+    end
+    local reason = ("the machine was too busy for the real clock: %s; lower --jobs or --rate"):format(programs.overload)
+    table.insert(problems, 1, { valid = "unknown", reason = reason, lines = {} })
+  end
+end
+
 --- Returns the verdict on a run with its summary.
 ---@param workload vortex.Workload
 ---@param test vortex.workload.Test
@@ -426,7 +444,7 @@ end
 ---@param malformed table[]
 ---@param facts vortex.lab.Facts
 ---@return { valid: vortex.Validity, kind: string?, reason: string, events: integer[]?, proof: string[]?, text: string,
---- warning: string? }
+--- warning: string?, problems: vortex.lab.Problem[], workload: vortex.workload.Result }
 function M.give(workload, test, history, malformed, facts)
   local counts = run_summary.count(history)
   local result = judge(workload, test, history, facts)
@@ -438,12 +456,16 @@ function M.give(workload, test, history, malformed, facts)
   if not facts.cut_short then
     problems[#problems + 1] = availability(test.wanted_availability, counts, history)
     local nothing, little = statistics(counts, facts, history)
+    little = little and facts.programs and little .. ": that may be chance, but Maelstrom would not call this run valid" or little
     problems[#problems + 1], warnings[#warnings + 1] = nothing, little
   end
   if facts.liveness and #facts.liveness > 0 then
     problems[#problems + 1] = liveness(test, facts.liveness, history)
   end
   problems = facts.full and excuse_full(test, facts.full, problems) or problems
+  if facts.programs then
+    consider_programs(facts.programs, problems, warnings)
+  end
   local refused = malformed_replies(malformed, test, facts)
   local remarks = apply_strict(test, problems, refused)
   local noticed, mistake = facts.mistakes:report()
@@ -478,6 +500,8 @@ function M.give(workload, test, history, malformed, facts)
     warning = warning and core.escape(warning),
     events = events,
     proof = worst.proof,
+    problems = problems,
+    workload = result,
     text = format.text(lines),
   }
 end

@@ -68,6 +68,7 @@ local M = {}
 ---@field proof? string[] the sentences of the explanation that say why these operations cannot be: below a picture's headline
 ---@field lines string[] the explanation, for a person
 ---@field warnings string[] what is not as it should be but does not count
+---@field set? vortex.SetResult for results.edn
 ---@field stable? table<string, integer> latencies in milliseconds by quantile, for the summary
 ---@field lags? table<string, integer> the same, of how far reads were behind
 ---@field summary? string[][] further lines of the summary: a name and a text each

@@ -9,12 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "lab/campaign/campaign_pictures.h"
 #include "lab/campaign/divergence.h"
 #include "lab/campaign/progress.h"
 #include "lab/campaign/report.h"
 #include "lab/campaign/result_files.h"
 #include "lab/campaign/shrink_report.h"
+#include "lab/campaign/store.h"
 #include "lab/campaign/summary.h"
 #include "lab/pool/pool.h"
 #include "lab/run/print.h"
@@ -50,8 +52,11 @@ struct campaign {
   size_t job_count, job_cap;
   size_t cursor[2]; /* index of the next job for forked and for fresh workers */
 
-  unsigned kept;     /* failing runs with files, at most LAB_KEPT_MAX */
-  char *only_folder; /* --keep folder of a single run; owned */
+  unsigned kept;           /* failing runs with files, at most LAB_KEPT_MAX */
+  const char *only_folder; /* of a single run; NULL = none */
+  char **folders;          /* owned: those that runs have written at their first go */
+  size_t folder_count, folder_cap;
+  bool lacks_folder;
   struct buf end;    /* last part of a single run's report, printed after shrinking and pictures */
   struct buf shrunk; /* the shrunk scenario of the reported run; empty = none */
   struct buf report; /* what was printed, without the line for each failing seed */
@@ -67,6 +72,12 @@ static uint64_t elapsed_ns(const struct campaign *s)
 static bool is_one_run(const struct campaign *s)
 {
   return s->c->first == s->c->last;
+}
+
+/* Whether the run draws its own pictures, since a repetition would be another run. */
+static bool draws_at_once(const struct campaign *s)
+{
+  return s->c->real_time && is_one_run(s) && (s->c->report != NULL || s->c->diagram != NULL);
 }
 
 /* Prints a text in place of the progress line. */
@@ -115,12 +126,9 @@ static bool next_job(struct campaign *s, bool fresh, struct lab_task *out)
   return false;
 }
 
-/* Creates the folder "base/seed-N" or "base/seed-N/part". Returns its path, owned, or NULL after printing the reason. */
-static char *make_folder(struct campaign *s, const char *base, uint64_t seed, const char *part)
+/* Takes a path and creates its folder. Returns the path, owned, or NULL after printing the reason. */
+static char *make_path(struct campaign *s, struct buf path)
 {
-  struct buf path = {0};
-  buf_printf(&path, "%s/seed-%" PRIu64 "%s%s", base, seed, part[0] != '\0' ? "/" : "", part);
-  buf_append_char(&path, '\0');
   if (!lab_make_folder(path.data)) {
     lab_progress_clear(&s->progress);
     lab_print(stderr, "vortex-lua: cannot make the folder %s: %s", path.data, strerror(errno));
@@ -130,11 +138,42 @@ static char *make_folder(struct campaign *s, const char *base, uint64_t seed, co
   return path.data;
 }
 
-static void keep_report(const char *folder, const struct buf *report)
+/* The same for "base/seed-N" or "base/seed-N/part". */
+static char *make_folder(struct campaign *s, const char *base, uint64_t seed, const char *part)
 {
-  if (!lab_report_keep(folder, buf_slice(report))) {
-    lab_print(stderr, "vortex-lua: cannot write %s/report.txt: %s", folder, strerror(errno));
+  struct buf path = {0};
+  buf_printf(&path, "%s/seed-%" PRIu64 "%s%s%c", base, seed, part[0] != '\0' ? "/" : "", part, '\0');
+  return make_path(s, path);
+}
+
+/* Returns the folder of a run that writes its files at once, not in a repetition; else NULL. */
+static const char *first_folder(struct campaign *s, uint64_t seed)
+{
+  char *folder;
+  if (s->c->store != NULL) {
+    struct buf path = {0};
+    lab_store_path(s->c, seed, &path);
+    folder = make_path(s, path);
+  } else if (s->c->keep != NULL && (is_one_run(s) || s->c->real_time)) {
+    folder = make_folder(s, s->c->keep, seed, "");
+  } else {
+    return NULL;
   }
+  s->lacks_folder |= folder == NULL;
+  s->folders = memory_grow(s->folders, &s->folder_cap, s->folder_count + 1, sizeof *s->folders);
+  return s->folders[s->folder_count++] = folder;
+}
+
+static void keep_report(struct campaign *s, const struct lab_task *task, const struct lab_result *r)
+{
+  struct buf report = {0};
+  lab_report_head(s->c, task->seed, &report);
+  lab_report_body(s->c, r, is_one_run(s) ? s->summary.real_ns : 0, &report);
+  lab_report_end(s->c, task->seed, r, &report);
+  if (!lab_report_keep(task->keep, buf_slice(&report))) {
+    lab_print(stderr, "vortex-lua: cannot write %s/report.txt: %s", task->keep, strerror(errno));
+  }
+  buf_free(&report);
 }
 
 /* ---- failures ---- */
@@ -169,7 +208,7 @@ static void consider(struct campaign *s, uint64_t seed, const struct lab_result 
 
 static void keep_failure(struct campaign *s, uint64_t seed)
 {
-  if (s->c->keep != NULL && s->kept < LAB_KEPT_MAX) {
+  if (s->c->keep != NULL && s->kept < LAB_KEPT_MAX && !s->c->real_time) {
     char *folder = make_folder(s, s->c->keep, seed, "");
     if (folder != NULL) {
       s->kept++;
@@ -201,6 +240,18 @@ static void begin_traces(struct campaign *s, uint64_t seed)
   add_job(s, JOB_TRACE_FRESH, seed, fresh, 0);
 }
 
+/* A program has inputs that the tracer cannot fix. That is no mistake of the program, and its verdicts hold. */
+static void note_unrepeatable(struct campaign *s, uint64_t seed, struct slice hazard)
+{
+  struct buf line = {0};
+  buf_printf(&line, "seed %" PRIu64 ": a second run has another trace. Verdicts hold, but seeds may not repeat them. Likely cause: ", seed);
+  buf_append_slice(&line, hazard.len > 0 ? hazard : SLICE("it uses files outside of its folder, the name of its folder, /proc, or rdrand"));
+  buf_append_char(&line, '\n');
+  print(s, &line);
+  buf_free(&line);
+  s->summary.excused++;
+}
+
 static void finish_check(struct campaign *s, const struct job *j, const struct lab_outcome *o)
 {
   s->summary.checked++;
@@ -214,7 +265,11 @@ static void finish_check(struct campaign *s, const struct job *j, const struct l
     return;
   }
   s->summary.diverged++;
-  print_finding(s, seed, true, "NONDETERMINISM", buf_slice(&reason));
+  if (s->c->options->base.program != NULL) {
+    note_unrepeatable(s, seed, buf_slice(&o->result.hazard));
+  } else {
+    print_finding(s, seed, true, "NONDETERMINISM", buf_slice(&reason));
+  }
   buf_free(&reason);
   if (s->summary.diverged <= TRACED_MAX) {
     begin_traces(s, seed);
@@ -260,32 +315,17 @@ static void finish_job(struct campaign *s, size_t at, const struct lab_outcome *
     j->trace = o->result.trace;
     finish_traces(s, j - 1, j);
     break;
-  case JOB_KEEP: {
-    struct buf report = {0};
-    lab_report_head(s->c, j->seed, &report);
-    lab_report_body(s->c, &o->result, 0, &report);
-    lab_report_end(s->c, j->seed, &o->result, &report);
-    keep_report(j->folder, &report);
-    buf_free(&report);
+  case JOB_KEEP:
     break;
-  }
   }
 }
 
 static void finish_only_run(struct campaign *s, uint64_t seed, const struct lab_result *r)
 {
   struct buf report = {0};
-  lab_report_body(s->c, r, elapsed_ns(s), &report);
+  lab_report_body(s->c, r, s->summary.real_ns, &report);
   lab_report_end(s->c, seed, r, &s->end);
   print(s, &report);
-  if (s->only_folder != NULL) {
-    struct buf whole = {0};
-    lab_report_head(s->c, seed, &whole);
-    buf_append_slice(&whole, buf_slice(&report));
-    buf_append_slice(&whole, buf_slice(&s->end));
-    keep_report(s->only_folder, &whole);
-    buf_free(&whole);
-  }
   s->can_shrink = lab_can_shrink(r);
   buf_free(&report);
 }
@@ -314,7 +354,7 @@ static void finish_run(struct campaign *s, uint64_t seed, const struct lab_outco
     s->gave_up = true;
     consider(s, seed, r);
   }
-  if (o->kind == LAB_RAN && r->verdict != LAB_BROKEN && (seed - s->c->first) % CHECK_EVERY == 0) {
+  if (o->kind == LAB_RAN && r->verdict != LAB_BROKEN && !s->c->real_time && (seed - s->c->first) % CHECK_EVERY == 0) {
     add_job(s, JOB_CHECK, seed, NULL, r->trace);
   }
 }
@@ -334,7 +374,12 @@ static bool pool_next(void *arg, bool fresh, struct lab_task *out)
   if (fresh || s->out_of_seeds || over) {
     return false;
   }
-  *out = (struct lab_task){.seed = s->next_seed, .keep = s->only_folder};
+  *out = (struct lab_task){.seed = s->next_seed, .keep = is_one_run(s) ? s->only_folder : first_folder(s, s->next_seed)};
+  if (s->lacks_folder) {
+    s->gave_up = true;
+    return false;
+  }
+  out->flags = (s->c->store != NULL ? LAB_TASK_STORE : 0) | (draws_at_once(s) ? LAB_TASK_REPORT | LAB_TASK_DIAGRAM : 0);
   s->out_of_seeds = s->next_seed == s->c->last;
   s->next_seed++;
   return true;
@@ -345,6 +390,13 @@ static void pool_done(void *arg, const struct lab_task *task, const struct lab_o
   struct campaign *s = arg;
   struct lab_outcome o = *outcome;
   lab_report_complete(&o);
+  s->summary.real_ns = elapsed_ns(s);
+  if (task->keep != NULL) {
+    keep_report(s, task, &o.result);
+  }
+  if ((task->flags & LAB_TASK_STORE) && s->summary.verdicts[LAB_INVALID] == 0) { /* Maelstrom ends with the first invalid run */
+    lab_store_link(s->c, task->keep);
+  }
   if (task->purpose > 0) {
     finish_job(s, task->purpose - 1, &o);
   } else {
@@ -393,6 +445,7 @@ static enum lab_pool_end run_all(struct campaign *s)
       .progress = c->progress,
       .show_stderr = one || base->log_stderr || base->view != NULL || base->log_net_send || base->log_net_recv,
       .exec = c->exec != NULL ? pool_exec : NULL,
+      .cpu_limit_ns = base->program != NULL ? LAB_PROGRAM_CPU_S * SIM_S : 0,
       .next = pool_next,
       .done = pool_done,
       .tick = pool_tick,
@@ -424,10 +477,12 @@ static bool take_pictures(struct campaign *s)
   }
   uint64_t seed = sum->has_shortest ? sum->shortest_seed : sum->finding_count > 0 ? sum->findings[0].seed : c->first;
   struct buf text = {0};
-  bool taken = lab_pictures_take(c, seed, buf_slice(&s->shrunk), &text);
+  bool taken = draws_at_once(s) ? sum->verdicts[LAB_BROKEN] == 0 : lab_pictures_take(c, seed, buf_slice(&s->shrunk), &text);
   if (taken) {
     buf_printf(&text, "Drawn: %s%s%s\n", c->report != NULL ? c->report : c->diagram, c->report != NULL && c->diagram != NULL ? " and " : "",
                c->report != NULL && c->diagram != NULL ? c->diagram : "");
+    buf_append_str(&text,
+                   c->real_time && !is_one_run(s) ? "(from another run of the seed; --store has pictures of the runs themselves)\n" : "");
     print(s, &text);
   } else {
     lab_print(stderr, "vortex-lua: no picture of seed %" PRIu64 ": %.*s", seed, (int)text.len, text.data);
@@ -439,7 +494,8 @@ static bool take_pictures(struct campaign *s)
 /* Creates the folder for a single run and prints its parameters. Returns false if the folder cannot be created. */
 static bool begin_only_run(struct campaign *s)
 {
-  if (s->c->keep != NULL && (s->only_folder = make_folder(s, s->c->keep, s->c->first, "")) == NULL) {
+  s->only_folder = first_folder(s, s->c->first);
+  if (s->lacks_folder) {
     return false;
   }
   struct buf head = {0};
@@ -472,7 +528,10 @@ static void free_campaign(struct campaign *s)
     free(s->jobs[i].folder);
   }
   free(s->jobs);
-  free(s->only_folder);
+  for (size_t i = 0; i < s->folder_count; i++) {
+    free(s->folders[i]);
+  }
+  free(s->folders);
   buf_free(&s->end);
   buf_free(&s->report);
   buf_free(&s->shrunk);
@@ -510,8 +569,8 @@ int lab_campaign_run(const struct lab_campaign *c)
   int error = errno;
   s.summary.real_ns = elapsed_ns(&s);
   s.summary.interrupted = end == LAB_POOL_INTERRUPTED;
-  int status = lab_summary_status(&s.summary, end == LAB_POOL_DONE);
-  if (c->shrink && s.can_shrink && end == LAB_POOL_DONE) {
+  int status = s.lacks_folder ? LAB_EXIT_BROKEN : lab_summary_status(&s.summary, end == LAB_POOL_DONE);
+  if (c->shrink && !c->real_time && s.can_shrink && end == LAB_POOL_DONE) {
     shrink_and_report(&s);
   }
   if (end == LAB_POOL_DONE && !take_pictures(&s) && status == LAB_EXIT_VALID) {

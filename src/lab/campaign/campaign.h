@@ -11,7 +11,8 @@
 #include "lab/campaign/swarm.h"
 #include "lab/pool/worker.h"
 
-#define LAB_KEPT_MAX 20 /* failing seeds of a campaign whose files are kept */
+#define LAB_PROGRAM_CPU_S 1800 /* limit of a worker's processor time for a run of programs, whose every system call it may handle */
+#define LAB_KEPT_MAX      20   /* failing seeds of a campaign whose files are kept */
 
 struct lab_campaign {
   const struct lab_options *options;
@@ -21,18 +22,21 @@ struct lab_campaign {
   uint64_t budget_ns;  /* no run begins after this real time; 0 = no limit */
   unsigned jobs;       /* number of worker processes */
   const char *keep;    /* folder for the files of failing runs, or of a single run in any case; NULL = none */
+  const char *store;   /* folder for the files of all runs (lab/campaign/store.h); NULL = none */
   const char *report;  /* path of the HTML report on the shortest failure, or on the first run if none failed; NULL = none */
   const char *diagram; /* likewise, of the diagram */
   const char *json;    /* path of the result as JSON; NULL = none */
   const char *junit;   /* likewise, as JUnit's XML */
   bool shrink;         /* shrink the shortest failure (lab/shrink/shrink.h) */
   bool replays;        /* the run replays a scenario, so its command needs no seed */
+  bool real_time;      /* runs do not repeat */
   FILE *out;
 
   /* The command line that reproduces a run, without options for seeds. lab_campaign_command inserts these after the second word
    * (`vortex-lua test`). */
   const char *const *command;
   size_t command_count;
+  struct slice node_options; /* what stands before the script in the command for a replay: quoted, with a blank at its end */
 
   lab_run_fn run; /* performs the run of a task, in a worker */
   void *run_arg;

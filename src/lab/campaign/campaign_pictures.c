@@ -58,6 +58,7 @@ bool lab_pictures_take(const struct lab_campaign *c, uint64_t seed, struct slice
       .run = c->run,
       .run_arg = c->run_arg,
       .progress = c->progress,
+      .cpu_limit_ns = c->options->base.program != NULL ? LAB_PROGRAM_CPU_S * SIM_S : 0,
       .next = next,
       .done = done,
       .arg = &s,

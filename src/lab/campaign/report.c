@@ -61,7 +61,7 @@ static struct slice telling_line(struct slice text)
 static void write_end(const struct lab_outcome *o, struct buf *out)
 {
   if (o->kind == LAB_STUCK) {
-    buf_append_str(out, "the run reached the limit of 120 s of processor time: lower --time-limit or --rate");
+    buf_append_str(out, "the run reached the limit of 120 s of processor time (programs: 30 min): lower --time-limit or --rate");
   } else if (o->status == LAB_EXIT_ENDLESS) {
     buf_append_str(out, "a node ran away: for ten seconds of processor time it was in one turn, where its instructions are not counted (a "
                         "finaliser, or a function of C such as string.find)");
@@ -168,11 +168,7 @@ void lab_replay_command(const struct lab_campaign *c, const char *file, struct b
     lab_quote(words[i], out);
     buf_append_char(out, ' ');
   }
-  if (base->library != NULL) {
-    buf_append_str(out, "--lua-path ");
-    lab_quote(base->library, out);
-    buf_append_char(out, ' ');
-  }
+  buf_append_slice(out, c->node_options);
   lab_quote(base->script, out);
   for (int i = 0; i < base->argc; i++) {
     buf_append_str(out, i == 0 ? " -- " : " ");
@@ -188,6 +184,9 @@ void lab_report_head(const struct lab_campaign *c, uint64_t seed, struct buf *ou
   lab_draw(c->options, seed, c->swarm, &config);
   buf_printf(out, "seed %" PRIu64 ": ", seed);
   lab_describe(&config, out);
+  if (config.program != NULL) {
+    buf_append_str(out, c->real_time ? "; processes on the real clock" : "; processes on virtual time");
+  }
   if (c->swarm) {
     buf_printf(out, "\n(--seeds draws the settings that were not given. --seed %" PRIu64 " uses their defaults, and is another run.)",
                seed);
@@ -206,7 +205,10 @@ static void write_advice(const struct lab_campaign *c, struct buf *out)
   const struct lab_config *base = &c->options->base;
   if (!c->swarm && !c->replays && base->fault_count == 0 && base->view == NULL && base->until_ns == 0) {
     buf_append_str(out, ": but one run without faults says little. To look harder: ");
-    write_command(c, " --seeds 100 --nemesis partition --shrink", out);
+    write_command(c, c->real_time ? " --seeds 20 --jobs 20 --nemesis partition" : " --seeds 100 --nemesis partition --shrink", out);
+  } else if (base->program != NULL && !c->swarm && !c->replays && base->view == NULL && base->until_ns == 0) {
+    buf_append_str(out, ": but faults are drawn at random, and one run can miss a bug. To look harder: ");
+    write_command(c, " --test-count 20", out);
   }
 }
 
@@ -240,7 +242,7 @@ void lab_report_body(const struct lab_campaign *c, const struct lab_result *r, u
 void lab_report_end(const struct lab_campaign *c, uint64_t seed, const struct lab_result *r, struct buf *out)
 {
   if (r->verdict == LAB_INVALID || r->verdict == LAB_UNKNOWN) {
-    buf_append_str(out, "To see this again:\n");
+    buf_append_str(out, c->real_time ? "To try this again (on the real clock, runs differ):\n" : "To see this again:\n");
     lab_campaign_command(c, seed, false, out);
     buf_append_char(out, '\n');
   }

@@ -56,7 +56,7 @@ void lab_summary_warning(struct lab_summary *s, uint64_t seed, struct slice warn
 
 uint64_t lab_summary_failures(const struct lab_summary *s)
 {
-  return s->verdicts[LAB_INVALID] + s->diverged;
+  return s->verdicts[LAB_INVALID] + s->diverged - s->excused;
 }
 
 int lab_summary_status(const struct lab_summary *s, bool complete)
@@ -163,7 +163,7 @@ static void write_verdict(const struct lab_summary *s, int status, struct buf *o
     break;
   case LAB_EXIT_INVALID:
     buf_printf(out, "INVALID: %" PRIu64 " of %" PRIu64 " seeds failed", s->verdicts[LAB_INVALID], s->runs);
-    if (s->diverged > 0) {
+    if (s->diverged > s->excused) {
       buf_printf(out, ", %" PRIu64 " did not give the same run twice", s->diverged);
     }
     buf_append_char(out, '\n');

@@ -18,6 +18,7 @@ struct lab_summary {
   uint64_t verdicts[LAB_BROKEN + 1]; /* number of runs by verdict */
   uint64_t checked;                  /* seeds checked for determinism */
   uint64_t diverged;                 /* nondeterministic ones among them */
+  uint64_t excused;                  /* of those, runs of programs: they are no failures */
   uint64_t virtual_ns, real_ns, messages;
   bool interrupted;
   struct dict coverage;                            /* name of a "sometimes" assertion -> whether it held in any run */

@@ -151,10 +151,10 @@ static bool next_task(int fd, struct lab_task *task, struct buf *texts)
 }
 
 /* The buffers of a result, in the order in which their contents are sent. */
-#define TEXTS_OF(r) {&(r)->text, &(r)->reason, &(r)->warning, &(r)->kind, &(r)->coverage, &(r)->scenario}
+#define TEXTS_OF(r) {&(r)->text, &(r)->reason, &(r)->warning, &(r)->kind, &(r)->coverage, &(r)->scenario, &(r)->hazard}
 
 enum {
-  TEXTS = 6,
+  TEXTS = 7,
 };
 
 static bool send_result(int fd, struct lab_result *r)

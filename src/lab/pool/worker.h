@@ -17,6 +17,7 @@ enum {
   LAB_TASK_MESSAGES = 1 << 5, /* likewise, including all messages */
   LAB_TASK_STORY = 1 << 6,    /* return a transcript of the run instead of a summary (config.story) */
   LAB_TASK_SILENT = 1 << 7,   /* print nothing during the run (config.log_*, config.view) */
+  LAB_TASK_STORE = 1 << 8,    /* add the files of Maelstrom's store to lab_task.keep */
 };
 
 struct lab_task {

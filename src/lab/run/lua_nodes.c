@@ -74,7 +74,7 @@ static void open_state(lua_State *L, void *arg)
   assertions_open(o->assertions, L, sim_node_index(o->sn));
 }
 
-static struct node *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
+static void *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
 {
   struct lua_nodes *all = self;
   struct lua_node *m = &all->list[index];
@@ -146,7 +146,7 @@ struct lua_nodes *lua_nodes_new(struct sim *sim, const struct lab_config *config
   m->cache = cache;
   m->monitor = monitor;
   m->assertions = assertions;
-  m->factory = (struct sim_factory){m, start, end};
+  m->factory = (struct sim_factory){.self = m, .start = start, .end = end};
   m->count = config->nodes;
   m->list = calloc(m->count, sizeof *m->list);
   m->nodes = calloc(m->count, sizeof *m->nodes);

@@ -16,6 +16,7 @@ struct workload;
 struct lab_pictures {
   const char *report;  /* path of the HTML file; NULL = none */
   const char *diagram; /* path of the SVG file; NULL = none */
+  const char *store;   /* folder for both and results.edn, under Maelstrom's names; NULL = none */
   const char *about;   /* description of the run, one line */
   const char *command; /* command line that repeats the run */
 };

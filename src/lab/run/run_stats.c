@@ -8,6 +8,7 @@
 #include "lab/history/field.h"
 #include "lab/run/arena.h"
 #include "lab/run/trial_state.h"
+#include "process/process.h"
 
 struct crash *run_stats_add_crash(struct trial *t, unsigned node, const char *what)
 {
@@ -104,8 +105,8 @@ static int l_handler_position(lua_State *L)
   const char *position = NULL;
   struct slice type;
   type.ptr = luaL_checklstring(L, 1, &type.len);
-  for (unsigned i = 0; i < t->config->nodes && position == NULL; i++) {
-    const struct script *script = lua_nodes_script(t->nodes, i);
+  for (unsigned i = 0; t->scripts != NULL && i < t->config->nodes && position == NULL; i++) {
+    const struct script *script = lua_nodes_script(t->scripts, i);
     position = script != NULL ? script_handler_position(script, type) : NULL;
   }
   lua_pushstring(L, position);
@@ -129,6 +130,26 @@ static void set_errors(lua_State *L, struct trial *t)
   lua_setfield(L, -2, "handler_position");
 }
 
+static void set_programs(lua_State *L, const struct trial *t)
+{
+  struct buf text = {0};
+  lua_createtable(L, 0, 4);
+  if (program_nodes_overloaded(t->programs, &text)) {
+    field_set_text(L, "overload", buf_slice(&text));
+  }
+  buf_clear(&text);
+  program_nodes_hazard(t->programs, &text);
+  if (text.len > 0) {
+    field_set_text(L, "hazard", buf_slice(&text));
+  }
+  buf_free(&text);
+  lua_pushboolean(L, t->slow_start);
+  lua_setfield(L, -2, "slow_start");
+  lua_pushboolean(L, t->config->program->real_time);
+  lua_setfield(L, -2, "real_time");
+  lua_setfield(L, -2, "programs");
+}
+
 void run_stats_push(void *lua, void *arg)
 {
   lua_State *L = lua;
@@ -139,12 +160,16 @@ void run_stats_push(void *lua, void *arg)
   field_set_integer(L, "sent", stats->sent);
   field_set_integer(L, "delivered", stats->delivered);
   field_set_integer(L, "server_messages", stats->server_messages);
+  field_set_integer(L, "server_delivered", stats->server_delivered);
   field_set_integer(L, "lost", stats->lost);
   field_set_integer(L, "cut", stats->cut);
   field_set_integer(L, "gone", stats->gone);
   field_set_integer(L, "duplicated", stats->duplicated);
   field_set_integer(L, "virtual_ns", sim_now(t->sim) - t->start_ns);
   set_errors(L, t);
+  if (t->programs != NULL) {
+    set_programs(L, t);
+  }
   snprintf(trace, sizeof trace, "%016" PRIx64, sim_trace(t->sim));
   field_set_text(L, "trace", slice_of(trace, strlen(trace)));
   if (t->recorder.journal != NULL) {
@@ -194,14 +219,17 @@ static void add_first_error(const struct trial *t, unsigned node, struct buf *te
 void run_stats_collect_crashes(struct trial *t)
 {
   for (unsigned i = 0; i < t->config->nodes; i++) {
-    if (lua_nodes_ran_away(t->nodes, i)) {
+    if (t->scripts != NULL && lua_nodes_ran_away(t->scripts, i)) {
       struct crash *c = run_stats_add_crash(t, i, "ran away");
       buf_append_str(&c->text, "a handler ran more than " LAB_TURN_INSTRUCTIONS_TEXT " instructions without a pause");
       add_first_error(t, i, &c->text);
     }
-    if (sim_node_exited(lua_nodes_node(t->nodes, i))) {
+    if (sim_node_exited(t->nodes[i])) {
       struct crash *c = run_stats_add_crash(t, i, "ended");
       buf_append_str(&c->text, "its process ended; Maelstrom ends the whole run then");
+      if (t->programs != NULL) {
+        program_nodes_explain(t->programs, i, &c->text);
+      }
       add_first_error(t, i, &c->text);
     }
   }

@@ -7,7 +7,13 @@
 
 #define CAUSE_SETUP_REQUEST UINT64_C(0x657272)
 
-#define TIMEOUT_NS (10 * SIM_S)
+#define TIMEOUT_NS (10 * SIM_S) /* Maelstrom's */
+
+/* A program may take long to start: a JVM, or a wrapper that compiles. */
+static uint64_t timeout_ns(const struct trial *t)
+{
+  return t->programs != NULL ? 3 * TIMEOUT_NS : TIMEOUT_NS;
+}
 
 static void end_setup_request(struct setup_request *e, bool ok)
 {
@@ -22,7 +28,7 @@ static void end_setup_request(struct setup_request *e, bool ok)
 /* Whether a fault excuses a missing reply: the node was killed, restarted or paused after the request. */
 static bool is_excused(const struct setup_request *e)
 {
-  struct sim_node *sn = lua_nodes_node(e->trial->nodes, e->node);
+  struct sim_node *sn = e->trial->nodes[e->node];
   return !sim_node_alive(sn) || sim_node_incarnation(sn) != e->incarnation || sim_node_paused(sn) || sim_node_pauses(sn) != e->pauses;
 }
 
@@ -31,13 +37,20 @@ static void on_setup_reply(void *arg, struct client *client, const struct slice 
   struct setup_request *e = arg;
   struct trial *t = e->trial;
   (void)client;
-  bool ok = body != NULL && !slice_equal(type, SLICE("error"));
+  bool ok = body != NULL && (e->init ? slice_equal(type, SLICE("init_ok")) : !slice_equal(type, SLICE("error")));
   if (!e->init) {
     workload_setup_done(t->workload, e->node, body);
     t->setup_failed |= !ok;
   } else if (!ok && (e->first || body != NULL || !is_excused(e))) {
     struct crash *crash = run_stats_add_crash(t, e->node, e->first ? "did not answer init" : "did not answer init after its restart");
-    buf_append_slice(&crash->text, body != NULL ? *body : SLICE("no reply in 10 s"));
+    if (body != NULL) {
+      buf_append_slice(&crash->text, *body);
+    } else {
+      buf_printf(&crash->text, "no reply in %u s", (unsigned)(timeout_ns(t) / SIM_S));
+    }
+    if (t->programs != NULL) {
+      program_nodes_explain(t->programs, e->node, &crash->text);
+    }
   }
   end_setup_request(e, ok);
 }
@@ -49,13 +62,13 @@ static void send_setup_request(struct trial *t, unsigned node, bool init, bool f
   e->node = node;
   e->init = init;
   e->first = first;
-  e->incarnation = sim_node_incarnation(lua_nodes_node(t->nodes, node));
-  e->pauses = sim_node_pauses(lua_nodes_node(t->nodes, node));
+  e->incarnation = sim_node_incarnation(t->nodes[node]);
+  e->pauses = sim_node_pauses(t->nodes[node]);
   e->next = t->setup_requests;
   t->setup_requests = e;
   t->waiting += first;
   e->client = client_new(t->sim, &t->names, trial_node_name(t, node), MESSAGE_SCHEDULE_TEST, on_setup_reply, e);
-  client_request(e->client, members, TIMEOUT_NS);
+  client_request(e->client, members, init ? timeout_ns(t) : TIMEOUT_NS);
 }
 
 static void send_init(struct trial *t, unsigned node, bool first)
@@ -84,7 +97,7 @@ void setup_requests_clear(struct trial *t, bool all)
 
 static void run_setup_requests(struct trial *t)
 {
-  uint64_t deadline = sim_now(t->sim) + TIMEOUT_NS;
+  uint64_t deadline = sim_now(t->sim) + timeout_ns(t);
   while (t->waiting > 0 && !t->ends_early && sim_now(t->sim) < deadline) {
     sim_run(t->sim, deadline);
   }
@@ -95,9 +108,9 @@ static void run_setup_requests(struct trial *t)
 void setup_requests_on_restart(void *arg, unsigned node)
 {
   struct trial *t = arg;
-  if (!sim_node_alive(lua_nodes_node(t->nodes, node))) {
+  if (!sim_node_alive(t->nodes[node])) {
     struct crash *crash = run_stats_add_crash(t, node, "did not start again");
-    buf_append_slice(&crash->text, lua_nodes_load_error(t->nodes));
+    buf_append_slice(&crash->text, trial_start_error(t));
     return;
   }
   send_init(t, node, false);
@@ -110,9 +123,9 @@ bool setup_requests_start_cluster(struct trial *t)
     buf_printf(&t->init_ids, "%s\"%s\"", i > 0 ? "," : "", trial_node_name(t, i));
   }
   for (unsigned i = 0; i < n; i++) {
-    sim_node_start(lua_nodes_node(t->nodes, i));
+    sim_node_start(t->nodes[i]);
     sim_note_progress(t->sim);
-    if (!sim_node_alive(lua_nodes_node(t->nodes, i))) {
+    if (!sim_node_alive(t->nodes[i])) {
       return false;
     }
   }
@@ -121,6 +134,7 @@ bool setup_requests_start_cluster(struct trial *t)
     send_init(t, i, true);
   }
   run_setup_requests(t);
+  t->slow_start = t->crash_count == 0 && sim_now(t->sim) - t->start_ns > TIMEOUT_NS;
   return true;
 }
 

@@ -252,7 +252,7 @@ static void load(struct trial *t)
       .scripted_count = t->config->scenario != NULL ? t->config->scenario->fault_count : 0,
       .interval_ns = t->config->nemesis_interval_ns,
       .nodes = t->config->nodes,
-      .node = lua_nodes_nodes(t->nodes),
+      .node = t->nodes,
       .restarted = setup_requests_on_restart,
       .leader = safety_monitor_groups(t->monitor) > 0 ? who_leads : NULL,
       .spares_one = spares_one,
@@ -262,10 +262,16 @@ static void load(struct trial *t)
   t->recorder.start_ns = t->start_ns;
   t->load_end_ns = t->start_ns + t->config->time_limit_ns;
   t->phase = PHASE_LOAD;
+  if (t->programs != NULL) {
+    program_nodes_begin_load(t->programs);
+  }
   for (unsigned i = 0; i < t->config->clients; i++) {
     struct workload_client *w = &t->clients[i];
     if (t->schedule != NULL) {
       plan_decided(w, true);
+      continue;
+    }
+    if (t->config->rate == 0) {
       continue;
     }
     w->next_ns = t->start_ns;
@@ -418,10 +424,17 @@ static void export_scenario(struct trial *t, struct slice kind, struct buf *out)
 static void on_error(void *arg, unsigned node)
 {
   struct trial *t = arg;
-  if (lua_nodes_ran_away(t->nodes, node)) {
+  if (lua_nodes_ran_away(t->scripts, node)) {
     t->ends_early = true;
     sim_stop(t->sim);
   }
+}
+
+static void on_program_end(void *arg)
+{
+  struct trial *t = arg;
+  t->ends_early = true;
+  sim_stop(t->sim);
 }
 
 static void on_violation(void *arg)
@@ -495,7 +508,14 @@ static void open_world(struct trial *t)
       t->sim, &(struct services_config){.seq_window = c->seq_window, .lww_merge_ns = c->lww_merge_ns, .stale = on_stale, .arg = t});
   t->monitor = safety_monitor_new(t->sim, c->nodes, on_violation, t);
   t->assertions = assertions_new(t->sim, on_false_assertion, t);
-  t->nodes = lua_nodes_new(t->sim, c, t->cache, t->monitor, t->assertions);
+  if (c->program != NULL) {
+    t->programs = program_nodes_new(t->sim, c, on_program_end, t);
+    t->nodes = program_nodes_nodes(t->programs);
+  } else {
+    t->scripts = lua_nodes_new(t->sim, c, t->cache, t->monitor, t->assertions);
+    t->nodes = lua_nodes_nodes(t->scripts);
+    lua_nodes_on_mistake(t->scripts, on_mistake, t);
+  }
   t->asked = memory_zeroed(c->nodes, sizeof *t->asked);
   t->served = memory_zeroed(c->nodes, sizeof *t->served);
   t->clients = memory_must(calloc(c->clients, sizeof *t->clients));
@@ -517,7 +537,6 @@ static void open_workload(struct trial *t)
   t->recorder.fault = on_fault;
   t->recorder.error = on_error;
   t->recorder.arg = t;
-  lua_nodes_on_mistake(t->nodes, on_mistake, t);
   free(names);
 }
 
@@ -531,7 +550,11 @@ static void close_world(struct trial *t)
   if (t->workload != NULL) {
     workload_free(t->workload);
   }
-  lua_nodes_free(t->nodes);
+  if (t->programs != NULL) {
+    program_nodes_free(t->programs);
+  } else {
+    lua_nodes_free(t->scripts);
+  }
   safety_monitor_free(t->monitor);
   assertions_free(t->assertions);
   services_free(t->services);
@@ -555,14 +578,14 @@ static void run(struct trial *t, struct lab_result *result)
     broken(result, workload_error(t->workload));
     return;
   }
-  running = sim_progress(t->sim);
+  running = t->scripts != NULL ? sim_progress(t->sim) : NULL; /* a program cannot stop the world */
   bool started = setup_requests_start_cluster(t);
   if (!started) {
     running = NULL;
-    broken(result, lua_nodes_load_error(t->nodes));
+    broken(result, trial_start_error(t));
     return;
   }
-  if (t->crash_count == 0) {
+  if (t->crash_count == 0 && !(t->programs != NULL && t->ends_early)) {
     setup_requests_set_up(t);
   }
   if (t->crash_count == 0 && !t->setup_failed && !t->ends_early) {
@@ -613,6 +636,9 @@ static void run_trial(void *arg)
   for (int f = 0; t.nemesis != NULL && f < SIM_FAULTS; f++) {
     result->faults += sim_nemesis_count(t.nemesis, (enum sim_fault)f);
   }
+  if (t.programs != NULL) {
+    program_nodes_hazard(t.programs, &result->hazard);
+  }
   close_world(&t);
   recorder_close(&t.recorder);
 }
@@ -631,6 +657,7 @@ void lab_result_free(struct lab_result *result)
   buf_free(&result->reason);
   buf_free(&result->warning);
   buf_free(&result->kind);
+  buf_free(&result->hazard);
   buf_free(&result->coverage);
   buf_free(&result->scenario);
 }

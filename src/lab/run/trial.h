@@ -28,6 +28,7 @@ struct lab_result {
   struct buf warning;  /* the most serious mistake that was noticed in the script, one line, also of a valid run; empty = none */
   struct buf coverage; /* the "sometimes" assertions of the run, in the format of assertions_write */
   struct buf scenario; /* the run as a scenario (lab/scenario/scenario.h), if config.detail requests it */
+  struct buf hazard;   /* why a run of programs may not repeat; empty = no cause is known */
   struct buf kind; /* short, stable name of the failure: "nonlinearizable", "crash". Empty if the run is valid or the failure has none. */
 };
 

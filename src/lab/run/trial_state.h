@@ -5,6 +5,7 @@
 #include "lab/run/assertions.h"
 #include "lab/run/client.h"
 #include "lab/run/lua_nodes.h"
+#include "lab/run/program_nodes.h"
 #include "lab/run/recorder.h"
 #include "lab/run/safety_monitor.h"
 #include "lab/run/service.h"
@@ -66,7 +67,9 @@ struct trial {
   struct services *services;
   struct safety_monitor *monitor;
   struct assertions *assertions;
-  struct lua_nodes *nodes;
+  struct lua_nodes *scripts; /* one of these two is NULL; the other owns `nodes` */
+  struct program_nodes *programs;
+  struct sim_node *const *nodes;
   struct workload *workload;
   struct sim_nemesis *nemesis;
   enum phase phase;
@@ -78,6 +81,7 @@ struct trial {
   unsigned names; /* number of client names used */
   struct workload_client *clients;
   struct setup_request *setup_requests;
+  bool slow_start; /* init took longer than Maelstrom waits */
   bool setup_failed;
   bool ends_early;  /* the run ends early: a Raft violation, a failed assertion, config.until_ns, or a runaway script, whose next handlers
                  would  take as    long again */
@@ -94,7 +98,12 @@ struct trial {
 
 static inline const char *trial_node_name(struct trial *t, unsigned node)
 {
-  return sim_node_name(lua_nodes_node(t->nodes, node));
+  return sim_node_name(t->nodes[node]);
+}
+
+static inline struct slice trial_start_error(const struct trial *t)
+{
+  return t->scripts != NULL ? lua_nodes_load_error(t->scripts) : program_nodes_start_error(t->programs);
 }
 
 /* setup_request.c */

@@ -15,6 +15,7 @@
 
 struct lab_pictures;
 struct lab_scenario;
+struct process_program;
 
 /* Whether the text of a result includes a transcript: all events in order of time. For small runs. */
 enum lab_story {
@@ -36,8 +37,9 @@ struct lab_config {
   const char *script;
   const char *const *argv;
   int argc;
-  const char *library;     /* --lua-path; NULL = embedded */
-  uint64_t rpc_timeout_ns; /* default timeout of an RPC */
+  const struct process_program *program; /* the nodes are processes of it; NULL = the script runs inside the simulator */
+  const char *library;                   /* --lua-path; NULL = embedded */
+  uint64_t rpc_timeout_ns;               /* default timeout of an RPC */
   uint64_t late_reply_ns;
 
   /* the cluster */

@@ -50,7 +50,7 @@ struct slice cluster_complaints(struct cluster *c)
 
 /* ---- members ---- */
 
-static struct node *member_start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
+static void *member_start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
 {
   struct cluster *c = self;
   struct member *m = &c->members[index];

@@ -103,7 +103,7 @@ static inline void on_stop(void *self)
   (void)self;
 }
 
-static inline struct node *make(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
+static inline void *make(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
 {
   struct world *w = self;
   struct node_config config = node_config_default();

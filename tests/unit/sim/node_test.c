@@ -70,7 +70,7 @@ static void on_stop(void *self)
   note(self, "stop");
 }
 
-static struct node *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
+static void *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
 {
   struct place *p = self;
   assert_int_equal(index, 0);
@@ -115,7 +115,7 @@ static void open_place(struct place *p)
 {
   *p = (struct place){0};
   p->sim = sim_new(&(struct sim_config){.seed = 1, .nodes = 1});
-  p->factory = (struct sim_factory){p, start, end};
+  p->factory = (struct sim_factory){.self = p, .start = start, .end = end};
   p->sn = sim_node_new(p->sim, 0, "n0", &p->factory);
   p->client = (struct sim_endpoint){.name = "c1", .kind = SIM_CLIENT, .self = p, .receive = hear};
   sim_join(p->sim, &p->client);

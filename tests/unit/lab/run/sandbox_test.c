@@ -24,7 +24,7 @@ struct world {
   char path[64];
 };
 
-static struct node *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
+static void *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
 {
   struct world *w = self;
   (void)index;
@@ -74,7 +74,7 @@ static void run(struct world *w, uint64_t seed, const char *source)
 {
   *w = (struct world){0};
   w->observer = (struct sim_observer){.self = w, .log = keep_log};
-  factory = (struct sim_factory){w, start, end};
+  factory = (struct sim_factory){.self = w, .start = start, .end = end};
   snprintf(w->path, sizeof w->path, "/tmp/vortex-sandbox-test.%d", (int)getpid());
   FILE *f = fopen(w->path, "w");
   assert_non_null(f);
