@@ -251,7 +251,7 @@ local function final_operation(client)
     return op
   end
   draw_key, draws = FINAL_KEY | client << 32 | try, 0
-  local op = generate(client, issued[client], draw)
+  local op = generate(client, issued[client] + try, draw)
   if op then
     op.probe = true
   end
