@@ -12,6 +12,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/assert.h"
+
 struct list {
   struct list *next;
   struct list *prev;
@@ -48,6 +50,7 @@ static inline bool list_is_empty(const struct list *list)
 /* The item that contains `link`; NULL if `link` is the list itself. */
 static inline void *list_item(const struct list *list, struct list *link, size_t offset)
 {
+  assert(link != NULL); /* list_init() was called */
   return link == list ? NULL : (char *)link - offset;
 }
 

@@ -80,7 +80,7 @@ static void refuse_late(struct node_group *g)
 {
   struct raft_status status;
   raft_status(g->raft, &status);
-  list_each (struct read, r, &g->reads, link) {
+  list_each (struct read, r, &g->reads, link) { // NOLINT(clang-analyzer-unix.Malloc): what is freed leaves the list
     if (r->index == UINT64_MAX) {
       break;
     }

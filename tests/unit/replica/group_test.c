@@ -633,7 +633,7 @@ TEST(test_full_disks_elect)
   }
 }
 
-/* Every call's acts in the order of replica/group.h: append, messages, apply, answers. */
+/* Every call's acts in this order: messages, the flush of the turn, apply, answers. */
 WORLD_TEST(test_order_of_a_turn, world_new(3, true))
 {
   w->watch_order = true;
