@@ -85,7 +85,7 @@ static int remove_file(struct durable_disk *s, unsigned file)
 {
   char name[32];
   snprintf(name, sizeof name, "%08u" SEGMENT_SUFFIX, file);
-  renameat(s->config.dir, name, s->config.dir, RECYCLED);
+  (void)renameat(s->config.dir, name, s->config.dir, RECYCLED);
   int code = segment_dir_remove(&s->segments, file);
   return code != 0 ? code : sync_folder(s);
 }
