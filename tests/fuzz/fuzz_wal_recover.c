@@ -4,7 +4,7 @@
  * The input is a disk as it is (first byte even), or describes one whose checksums are right and whose content need not make sense. */
 #include <string.h>
 
-#include "../wal/disk.h"
+#include "../unit/wal/disk.h"
 #include "base/crc32c.h"
 #include "check.h"
 #include "wal/format.h"
