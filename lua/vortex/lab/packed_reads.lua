@@ -8,6 +8,8 @@ local lab = require "vortex.lab.core"
 local M = {}
 
 local SHORT = 32 -- up to this many integers stay as they are
+local LONG = 1000
+local GARBAGE_PERCENT = 3
 
 local array = core.array
 
@@ -22,6 +24,11 @@ local function packer(value_of)
     if event.packed then
       event.value = nil
       setmetatable(event, meta)
+    end
+    -- Long lists are garbage at once. An incremental collector lets them pile up to the size of the history, and the arena keeps that
+    -- much for every size of list.
+    if #integers > LONG then
+      collectgarbage("generational", GARBAGE_PERCENT)
     end
   end
 end
