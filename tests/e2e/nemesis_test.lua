@@ -184,3 +184,31 @@ end)
 ]], options = "-w unique-ids --nemesis partition,kill,pause,loss " .. FAULTY }
   lu.assertEquals(run.verdict, "VALID")
 end
+
+-- Faults may cover the whole load. The final reads that succeed then say nothing about the other operations.
+function TestLiveness.test_no_success_during_an_outage_is_a_warning()
+  local source = [[
+local vortex = require "vortex"
+vortex.on("add", function() return {} end)
+vortex.on("read", function() return { value = 0 } end)
+]]
+  local options = "-w g-counter --node-count 1 --concurrency 200 --rate 200 --time-limit 2 --nemesis kill --nemesis-interval 1000"
+  suite.assert_words(trial.run({ source = source, options = options }).text, "warning: no operation succeeded of type add")
+end
+
+function TestLiveness.test_retries_after_healing_have_new_numbers()
+  local workload = require("support.scratch").script [[
+local last = -1
+return {
+  generator = function()
+    return function(_, i)
+      last = assert(i > last and i, "a number came twice")
+      return { f = "unknown" }
+    end
+  end,
+  check = function() return true end,
+}
+]]
+  local run = trial.run { source = ECHO, options = "--node-count 1 --time-limit 1 --nemesis slow -w " .. workload, status = 1 }
+  suite.assert_words(run.text, "no useful answer after everything had healed")
+end
