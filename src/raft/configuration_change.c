@@ -180,7 +180,8 @@ int raft_change(struct raft *r, const struct raft_configuration *target)
 }
 
 /* Thesis 4.2.1: a catch-up round replicates the entries that were in the log when it began. A learner has caught up when a round takes
- * less than an election timeout: then its remaining entries cannot delay commits for longer. */
+ * less than an election timeout: then its remaining entries cannot delay commits for longer. Or when no entries remain: in an idle
+ * group, no further round would ever end. */
 void raft_change_heard(struct raft *r, struct raft_progress *v)
 {
   if (!v->catching_up) {
@@ -190,7 +191,7 @@ void raft_change_heard(struct raft *r, struct raft_progress *v)
   if (v->match < v->catch_end) {
     return;
   }
-  if (r->now - v->catch_ns <= r->config.election_timeout_ns) {
+  if (v->match >= r->log.last || r->now - v->catch_ns <= r->config.election_timeout_ns) {
     v->caught_up = true;
     r->commit_moved = true; /* run raft_change_advance() at the end of the step */
   }

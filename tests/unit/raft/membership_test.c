@@ -130,6 +130,18 @@ CORE_TEST(slow_learner_is_not_made_a_voter)
   assert_int_equal(voice(raft_configuration(c->r), 4), RAFT_LEARNER);
 }
 
+CORE_TEST(late_learner_with_the_whole_log_is_made_a_voter)
+{
+  start_leader_of(c, voters_of(1, 2, 3));
+  change_to(c, voters_of(1, 2, 3, 4));
+  for (int i = 0; i < 8; i++) { /* 800 ms without a proposal */
+    core_time(c, HEARTBEAT);
+    oblige_of(c, 2, 3);
+  }
+  oblige_of(c, 2, 3, 4);
+  assert_int_equal(voice(raft_configuration(c->r), 4), RAFT_VOTER);
+}
+
 /* A learner that is to be a learner needs no joint configuration, gets the log, and counts for nothing. */
 CORE_TEST(learner_gets_the_log_and_counts_for_nothing)
 {
