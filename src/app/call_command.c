@@ -4,18 +4,14 @@
 #include "app/call_command.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
+#include "app/connection.h"
 #include "app/options.h"
 #include "base/encoding.h"
 #include "base/escape.h"
@@ -28,12 +24,15 @@
 #include "json/line.h"
 #include "json/write.h"
 
-#define WINDOW      256 /* requests in progress, and replies that wait for an earlier one */
-#define READ_BYTES  65536
-#define RETRY_MS    50                    /* before a request is sent again */
-#define TIMEOUT_NS  UINT64_C(5000000000)  /* for a reply, over all members */
-#define LONG_NS     UINT64_C(60000000000) /* added for requests that take much work, once they are sent */
-#define MEMBERS_MAX 64
+#define WINDOW     256 /* requests in progress, and replies that wait for an earlier one */
+#define READ_BYTES 65536
+#define RETRY_MS   50                    /* before a request is sent again */
+#define TIMEOUT_NS UINT64_C(5000000000)  /* for a reply, over all members */
+#define LONG_NS    UINT64_C(60000000000) /* added for requests that take much work, once they are sent */
+#define GRACE_NS                                                                                                                           \
+  UINT64_C(1000000000) /* added for a repeated request: without its reply, a definite error would become an indefinite one                 \
+                        */
+#define RETRY_NS (RETRY_MS * UINT64_C(1000000))
 
 enum {
   EXIT_OK = 0,
@@ -56,7 +55,8 @@ static const struct option_row rows[] = {
              "JSON object with a type. Without it, requests are read from standard input, one a line,\n"
              "and are under way together; replies come in their order.\n"
              "\n"
-             "A request that a member cannot serve now is sent to the next one.\n"
+             "A request that a member cannot serve now is sent to the next one. Error 11 means that it had\n"
+             "no effect, error 0 that it may have had one.\n"
              "\n"
              "Options:"},
     {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns), .help = "for each reply, over all members (default: 5)"},
@@ -77,7 +77,7 @@ static const struct command_line command_line = {help_command, rows, .help_colum
 
 enum request_state {
   REQUEST_WAITING, /* to be sent, not before `at_ns` */
-  REQUEST_SENT,
+  REQUEST_SENT,    /* at `at_ns` */
   REQUEST_ANSWERED,
 };
 
@@ -86,20 +86,16 @@ struct request {
   uint64_t id;
   uint64_t at_ns;
   uint64_t deadline_ns;
-  struct buf body; /* JSON object, as given */
-  struct buf reply;
+  struct buf body;  /* JSON object, as given */
+  struct buf reply; /* until it is answered: the last error 11; empty = none */
   bool failed;
 };
 
 struct call {
-  struct address members[MEMBERS_MAX];
-  size_t member_count;
-  size_t member;        /* the one in use, modulo member_count */
-  bool try_next_member; /* use the next one, once no request is in progress here */
-  int fd;               /* -1 = no connection */
-  struct tls *tls;      /* NULL = no TLS */
-  struct tls_link *link;
-  char why[400]; /* the reason if there is no connection */
+  struct connection_targets targets;
+  struct connection connection;
+  uint64_t refusal_ns[CONNECTION_MEMBERS_MAX]; /* how long each member took for its last error 11 */
+  bool try_next_member;                        /* use the next one, once no request is in progress here */
   uint64_t timeout_ns;
   uint64_t longer_ns; /* added to the time limit of a request that has been sent */
   struct buf out;
@@ -115,13 +111,6 @@ struct call {
   int status;
   struct buf *to; /* gets the reply; NULL = standard output */
 };
-
-static uint64_t now_ns(void)
-{
-  struct timespec t;
-  clock_gettime(CLOCK_MONOTONIC, &t);
-  return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
-}
 
 static struct request *request_of(struct call *c, uint64_t id)
 {
@@ -142,12 +131,11 @@ static void print_reply(struct slice reply)
   buf_free(&shown);
 }
 
-static void answer(struct call *c, struct request *r, struct slice reply, bool failed)
+/* Ends a request with its `reply`. */
+static void answer(struct call *c, struct request *r, bool failed)
 {
   r->state = REQUEST_ANSWERED;
   r->failed = failed;
-  buf_clear(&r->reply);
-  buf_append_slice(&r->reply, reply);
   while (c->first < c->next && request_of(c, c->first)->state == REQUEST_ANSWERED) {
     struct request *done = request_of(c, c->first++);
     if (c->to != NULL) {
@@ -162,12 +150,21 @@ static void answer(struct call *c, struct request *r, struct slice reply, bool f
 
 static void answer_error(struct call *c, struct request *r, int code, const char *text)
 {
-  struct buf reply = {0};
-  buf_printf(&reply, "{\"type\":\"error\",\"code\":%d,\"text\":", code);
-  json_write_string_lossy(&reply, slice_of(text, strlen(text)));
-  buf_append_char(&reply, '}');
-  answer(c, r, buf_slice(&reply), true);
-  buf_free(&reply);
+  buf_clear(&r->reply);
+  buf_printf(&r->reply, "{\"type\":\"error\",\"code\":%d,\"text\":", code);
+  json_write_string_lossy(&r->reply, slice_of(text, strlen(text)));
+  buf_append_char(&r->reply, '}');
+  answer(c, r, true);
+}
+
+/* Ends a request that no member has executed: with the last member's reason, or else with `why`. */
+static void give_up(struct call *c, struct request *r, const char *why)
+{
+  if (r->reply.len > 0) {
+    answer(c, r, true);
+  } else {
+    answer_error(c, r, 11, why);
+  }
 }
 
 /* Adds a request with this body. False: it is invalid, and a message is on stderr. */
@@ -190,7 +187,8 @@ static bool add_request(struct call *c, struct slice body)
   r->state = REQUEST_WAITING;
   r->id = c->next++;
   r->at_ns = 0;
-  r->deadline_ns = now_ns() + c->timeout_ns;
+  r->deadline_ns = uv_hrtime() + c->timeout_ns;
+  buf_clear(&r->reply);
   buf_clear(&r->body);
   buf_append_slice(&r->body, body);
   return true;
@@ -202,6 +200,7 @@ static void send_request(struct call *c, struct request *r)
   buf_append_char(&c->out, '{');
   json_end_request(&c->out, begin, buf_slice(&r->body), r->id);
   r->state = REQUEST_SENT;
+  r->at_ns = uv_hrtime();
 }
 
 /* ---- replies ---- */
@@ -232,7 +231,19 @@ static int64_t error_code(struct slice body)
   return code;
 }
 
-static void close_connection(struct call *c, const char *why);
+static void take_result(struct call *c, struct request *r, struct slice body, bool failed)
+{
+  buf_clear(&r->reply);
+  copy_reply(body, &r->reply);
+  if (failed && error_code(body) == 11) {
+    c->refusal_ns[c->targets.current] = uv_hrtime() - r->at_ns;
+    c->try_next_member = c->targets.count > 1;
+    r->state = REQUEST_WAITING;
+    r->at_ns = uv_hrtime() + RETRY_NS;
+  } else {
+    answer(c, r, failed);
+  }
+}
 
 static void take_reply(struct call *c, struct slice line)
 {
@@ -247,38 +258,24 @@ static void take_reply(struct call *c, struct slice line)
   bool good = body.len > 0 && json_body_scan(body, &scratch, &e, &error) == 0 && json_value_integer(e.in_reply_to, &id);
   bool known = good && (uint64_t)id >= c->first && (uint64_t)id < c->next && request_of(c, (uint64_t)id)->state == REQUEST_SENT;
   if (known) {
-    struct request *r = request_of(c, (uint64_t)id);
-    bool failed = slice_equal(e.type, SLICE("error"));
-    if (failed && error_code(body) == 11 && now_ns() + RETRY_MS * UINT64_C(1000000) < r->deadline_ns) {
-      r->state = REQUEST_WAITING;
-      r->at_ns = now_ns() + RETRY_MS * UINT64_C(1000000);
-      c->try_next_member = c->member_count > 1;
-    } else {
-      struct buf reply = {0};
-      copy_reply(body, &reply);
-      answer(c, r, buf_slice(&reply), failed);
-      buf_free(&reply);
+    take_result(c, request_of(c, (uint64_t)id), body, slice_equal(e.type, SLICE("error")));
+  } else if (connection_is_turned_away(line)) {
+    for (uint64_t sent = c->first; sent < c->next; sent++) {
+      if (request_of(c, sent)->state == REQUEST_SENT) {
+        take_result(c, request_of(c, sent), body, true);
+      }
     }
+    c->try_next_member = true;
   }
   buf_free(&scratch);
 }
 
-static const char *describe(struct call *c, int error)
+/* False: the connection has ended. */
+static bool read_replies(struct call *c)
 {
-  return c->link != NULL && error == EPROTO ? tls_link_why(c->link) : strerror(error);
-}
-
-static void read_replies(struct call *c)
-{
-  char *to = buf_reserve(&c->in, READ_BYTES);
-  ssize_t n = c->link != NULL ? tls_recv(c->link, to, READ_BYTES) : recv(c->fd, to, READ_BYTES, MSG_DONTWAIT);
-  if (n <= 0) {
-    if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
-      close_connection(c, n == 0 ? "the member closed the connection" : describe(c, errno));
-    }
-    return;
+  if (!connection_read(&c->connection, &c->in)) {
+    return false;
   }
-  c->in.len += (size_t)n;
   size_t begin = 0;
   const char *end;
   while ((end = memchr(c->in.data + begin, '\n', c->in.len - begin)) != NULL) {
@@ -289,86 +286,38 @@ static void read_replies(struct call *c)
     begin += len + 1;
   }
   buf_consume(&c->in, begin);
+  return true;
 }
 
 /* ---- the connection ---- */
 
-static void disconnect(struct call *c)
-{
-  tls_link_free(c->link);
-  c->link = NULL;
-  if (c->fd >= 0) {
-    close(c->fd);
-    c->fd = -1;
-  }
-}
-
-static void close_connection(struct call *c, const char *why)
+static void close_connection(struct call *c)
 {
   buf_clear(&c->in);
   buf_clear(&c->out);
   for (uint64_t id = c->first; id < c->next; id++) {
     struct request *r = request_of(c, id);
     if (r->state == REQUEST_SENT) {
-      answer_error(c, r, 0, why);
+      answer_error(c, r, 0, c->connection.why);
     }
   }
-  disconnect(c);
+  connection_close(&c->connection);
+  c->targets.current = (c->targets.current + c->try_next_member) % c->targets.count;
+  c->try_next_member = false;
 }
 
-static int try_connect(const struct address *a)
-{
-  struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-  struct addrinfo *found = NULL;
-  int yes = 1;
-  int fd = -1;
-  if (getaddrinfo(a->host[0] != '\0' ? a->host : "localhost", a->port, &hints, &found) != 0) {
-    errno = EADDRNOTAVAIL;
-    return -1;
-  }
-  for (const struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next) {
-    fd = socket(at->ai_family, at->ai_socktype, at->ai_protocol);
-    if (fd >= 0 && connect(fd, at->ai_addr, at->ai_addrlen) != 0) {
-      int error = errno;
-      close(fd);
-      errno = error;
-      fd = -1;
-    }
-  }
-  freeaddrinfo(found);
-  if (fd >= 0) {
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-  }
-  return fd;
-}
-
-/* Connects to the current member, or to the next one that can be reached. */
+/* Connects for the oldest request. If that fails, so do all requests that have no more time than it had. */
 static void open_connection(struct call *c)
 {
-  for (size_t i = 0; i < c->member_count && c->fd < 0; i++) {
-    const struct address *a = &c->members[c->member % c->member_count];
-    c->fd = try_connect(a);
-    if (c->fd < 0) {
-      snprintf(c->why, sizeof c->why, "cannot reach %s:%s: %s", a->host, a->port, strerror(errno));
-      c->member++;
+  struct buf why = {0};
+  uint64_t deadline_ns = request_of(c, c->first)->deadline_ns;
+  if (!connection_open(&c->connection, &c->targets, deadline_ns, &why)) {
+    buf_append_char(&why, '\0');
+    while (c->first < c->next && request_of(c, c->first)->deadline_ns <= deadline_ns + RETRY_NS) {
+      give_up(c, request_of(c, c->first), why.data);
     }
   }
-  if (c->fd >= 0 && c->tls != NULL) {
-    fcntl(c->fd, F_SETFL, O_NONBLOCK);
-    c->link = memory_must(tls_link_new(c->tls, c->fd, true));
-  }
-}
-
-static void write_requests(struct call *c)
-{
-  ssize_t n = c->out.len == 0   ? 0
-              : c->link != NULL ? tls_send(c->link, c->out.data, c->out.len)
-                                : send(c->fd, c->out.data, c->out.len, MSG_DONTWAIT | MSG_NOSIGNAL);
-  if (n > 0) {
-    buf_consume(&c->out, (size_t)n);
-  } else if (n < 0 && errno != EAGAIN && errno != EINTR) {
-    close_connection(c, describe(c, errno));
-  }
+  buf_free(&why);
 }
 
 /* ---- the loop ---- */
@@ -413,15 +362,19 @@ static void take_input(struct call *c)
 /* Sends the requests that are due, and fails those whose time is up. Returns whether any request is in progress on this connection. */
 static bool tend_requests(struct call *c)
 {
-  uint64_t now = now_ns();
+  uint64_t now = uv_hrtime();
   bool under_way = false;
   for (uint64_t id = c->first; id < c->next; id++) {
     struct request *r = request_of(c, id);
-    if (r->state == REQUEST_SENT && now >= r->deadline_ns + c->longer_ns) {
+    bool is_repeated = r->reply.len > 0;
+    bool is_due = r->state == REQUEST_WAITING && now >= r->at_ns && c->connection.fd >= 0 && !c->try_next_member;
+    uint64_t needed_ns = is_due && is_repeated ? c->refusal_ns[c->targets.current] : 0;
+    if (r->state == REQUEST_SENT && now >= r->deadline_ns + c->longer_ns + (is_repeated ? GRACE_NS : 0)) {
       answer_error(c, r, 0, "no reply in time");
-    } else if (r->state == REQUEST_WAITING && now >= r->deadline_ns) {
-      answer_error(c, r, 11, c->fd < 0 ? c->why : "no member can serve it now");
-    } else if (r->state == REQUEST_WAITING && now >= r->at_ns && c->fd >= 0) {
+      c->try_next_member = c->targets.count > 1;
+    } else if (r->state == REQUEST_WAITING && now + needed_ns >= r->deadline_ns) {
+      give_up(c, r, "no member can serve it now");
+    } else if (is_due) {
       send_request(c, r);
     }
     under_way |= r->state == REQUEST_SENT;
@@ -433,19 +386,16 @@ static void run(struct call *c)
 {
   while (!c->input_ended || c->input.len > 0 || c->first < c->next) {
     take_input(c);
-    if (c->fd < 0 && c->first < c->next) {
-      open_connection(c); /* if this fails, it is repeated until the requests time out */
+    if (c->connection.fd < 0 && c->first < c->next && request_of(c, c->first)->at_ns <= uv_hrtime()) {
+      open_connection(c);
     }
     bool under_way = tend_requests(c);
     if (c->try_next_member && !under_way) {
-      close_connection(c, "");
-      c->try_next_member = false;
-      c->member++;
+      close_connection(c);
       continue;
     }
-    bool has_room = c->out.len > 0 && (c->link == NULL || !tls_send_wants_read(c->link));
     struct pollfd polled[] = {
-        {.fd = c->fd, .events = (short)(POLLIN | (has_room ? POLLOUT : 0))},
+        {.fd = c->connection.fd, .events = connection_events(&c->connection, c->out.len > 0)},
         {.fd = c->input_ended || c->next - c->first == WINDOW ? -1 : STDIN_FILENO, .events = POLLIN},
     };
     if (poll(polled, 2, RETRY_MS) < 0 && errno != EINTR) {
@@ -454,11 +404,8 @@ static void run(struct call *c)
     if (polled[1].revents != 0) {
       read_input(c);
     }
-    if (polled[0].revents != 0) {
-      read_replies(c);
-    }
-    if (c->fd >= 0) {
-      write_requests(c);
+    if ((polled[0].revents != 0 && !read_replies(c)) || !connection_write(&c->connection, &c->out)) {
+      close_connection(c);
     }
   }
 }
@@ -473,12 +420,12 @@ static bool take_members(struct call *c, char *text)
     if (comma != NULL) {
       *comma = '\0';
     }
-    if (c->member_count == MEMBERS_MAX || !address_parse(at, &c->members[c->member_count], &why)) {
-      lab_print(stderr, "vortex-lua: %s: \"%s\"", c->member_count == MEMBERS_MAX ? "too many members" : why, at);
+    if (c->targets.count == CONNECTION_MEMBERS_MAX || !address_parse(at, &c->targets.members[c->targets.count], &why)) {
+      lab_print(stderr, "vortex-lua: %s: \"%s\"", c->targets.count == CONNECTION_MEMBERS_MAX ? "too many members" : why, at);
       return false;
     }
-    c->member_count++;
-    at = comma != NULL ? comma + 1 : NULL;
+    c->targets.count++;
+    at = comma != NULL ? comma + 1 + strspn(comma + 1, " ") : NULL;
   }
   return true;
 }
@@ -491,18 +438,18 @@ static bool take_tls(struct call *c, const struct tls_files *files)
     return true;
   }
   signal(SIGPIPE, SIG_IGN); /* OpenSSL writes to the socket without MSG_NOSIGNAL */
-  c->tls = tls_new(files, &why);
-  if (c->tls == NULL) {
+  c->targets.tls = tls_new(files, &why);
+  if (c->targets.tls == NULL) {
     lab_print(stderr, "vortex-lua: %.*s", (int)why.len, why.data);
   }
   buf_free(&why);
-  return c->tls != NULL;
+  return c->targets.tls != NULL;
 }
 
 static void free_call(struct call *c)
 {
-  disconnect(c);
-  tls_free(c->tls);
+  connection_close(&c->connection);
+  tls_free(c->targets.tls);
   for (size_t i = 0; i < WINDOW; i++) {
     buf_free(&c->window[i].body);
     buf_free(&c->window[i].reply);
@@ -517,7 +464,7 @@ static void free_call(struct call *c)
 static struct call *new_call(void)
 {
   struct call *c = memory_must(calloc(1, sizeof *c));
-  c->fd = -1;
+  c->connection.fd = -1;
   c->timeout_ns = TIMEOUT_NS;
   c->first = c->next = 1;
   return c;
@@ -534,7 +481,7 @@ static bool ask(const char *members, const struct tls_files *tls, const char *bo
   if (good) {
     run(c);
     good = c->status == EXIT_OK;
-    address_write(&c->members[c->member % c->member_count], who);
+    address_write(&c->targets.members[c->targets.current], who);
   }
   free(copy);
   free_call(c);
