@@ -3,9 +3,11 @@
  *   # member one
  *   id = n1
  *   client = 127.0.0.1:8001
+ *   data = "/srv/disk #2/n1"  # on the SSD
  *   log-json
  *
- * Blanks around names and values are ignored, and so are lines that begin with #. */
+ * Blanks around names and values are ignored, no-break spaces too. A # at the start of a line or after a blank begins a comment. A value
+ * in single or double quotes is their content; there are no escapes. */
 #ifndef VORTEX_APP_CONFIG_FILE_H
 #define VORTEX_APP_CONFIG_FILE_H
 
