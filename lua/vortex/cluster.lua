@@ -4,16 +4,17 @@
 --- group's options name no voters, its leader makes all members voters.
 ---
 --- Admin requests, for `vortex-lua cluster`; clients on the same machine may send them, too:
----   vortex.cluster.status              all that this member knows of the cluster
+---   vortex.cluster.status {id?}        all that this member knows of the cluster; `met`: whether it has ever met that member
 ---   vortex.cluster.describe            {text}: the same in words
----   vortex.cluster.health              an error (11) if one of its groups has no known leader, or a damaged log
+---   vortex.cluster.health              an error (11) unless each of its groups can serve a read here
 ---   vortex.cluster.metrics             {text}: for Prometheus
 ---   vortex.cluster.join  {id, address} adds a new member, never an existing one; the reply has the data that it needs to start
 ---   vortex.cluster.add   {id, address} the same, or changes the address of an existing member
 ---   vortex.cluster.enter {id, address} the reply of join for a member added before: the only request accepted from other machines
 ---   vortex.cluster.remove {id}
+---   vortex.cluster.progress {id, change} {text, done}: how far "add" or "remove" is
 ---   vortex.cluster.accept {id}         readmits a member rejected as a copy: the program answers by itself (cluster/cluster.c)
----   vortex.cluster.transfer {id?}      transfers leadership of all groups that this member leads
+---   vortex.cluster.transfer {id?}      transfers leadership of all groups that this member leads, and of all in which `id` votes
 ---   vortex.cluster.snapshot            takes snapshots of all groups on this member; answered when they are durable
 ---   vortex.cluster.backup  {}          {ticket}: keeps the state of all groups here for a minute
 ---   vortex.cluster.backup  {ticket, number} {line}: one of its lines, from 1; none after the last
@@ -27,6 +28,7 @@ local services = require "vortex.cluster.services"
 local PERIOD = 0.25 -- seconds between two checks of members and groups
 local ASKED_EVERY = 4 -- checks between two status requests to all members, while a member is leaving
 local HAND_OVER_TIMEOUT = 1.0 -- seconds for each group, at shutdown
+local SURVEY_TIMEOUT = 0.5 -- seconds for the other members to report their status
 local FAREWELLS = 4 -- consecutive checks that do not find this member in the list, until it ends
 local LATE = 40 -- checks until a new member that did not catch up is tried again
 local FULL = 4 -- consecutive checks with a full log, until leadership is transferred
@@ -47,24 +49,6 @@ local function changed(state)
   current = state
 end
 
--- Passes the member list to the program. Not while the log is replayed: old members and addresses would cut this node off from the members
--- that know the new ones. A linearizable read returns the current list.
-local function publish()
-  local members, gone, version = group:try_read(function(state)
-    return core.encode(state.members), core.encode(state.leaving), state.version
-  end)
-  if not members or version == published then
-    return
-  end
-  published, gone, members = version, core.decode(gone), core.decode(members)
-  voters, leaving = {}, {}
-  for id in order.sorted_pairs(members) do
-    local list = gone[id] and leaving or voters
-    list[#list + 1] = id
-  end
-  host.set_members(version, core.encode(members))
-end
-
 -- Passes the member list to the node, which accepts Raft messages only from members. The program may have a newer list than this group,
 -- from another member.
 local function tell_node(known)
@@ -75,6 +59,33 @@ local function tell_node(known)
       ids[#ids + 1] = id
     end
     core.set_members(ids)
+  end
+end
+
+-- Returns the current members and their version, and passes them to the program and the node. The read is linearizable: while the log is
+-- replayed, old members and addresses would cut this node off from the members that know the new ones.
+local function current_members(options)
+  local members, gone, version = group:read(function(state)
+    return core.encode(state.members), core.encode(state.leaving), state.version
+  end, options)
+  members, gone = core.decode(members), core.decode(gone)
+  if version > published then
+    published, voters, leaving = version, {}, {}
+    for id in order.sorted_pairs(members) do
+      local list = gone[id] and leaving or voters
+      list[#list + 1] = id
+    end
+    host.set_members(version, core.encode(members))
+    tell_node(core.decode(host.describe()))
+  end
+  return members, version
+end
+
+-- The same for callers that go on without a majority.
+local function publish(options)
+  local ok, err = pcall(current_members, options)
+  if not ok and not core.is_error(err) then
+    error(err, 0)
   end
 end
 
@@ -337,15 +348,19 @@ local function is_removed(known)
   return checks_since_removal == FAREWELLS
 end
 
--- Transfers leadership of the groups that this member leads, or of those whose status `suits` accepts, to `to` or the voter with the
--- longest log. Returns the number of these groups, and the errors of failed transfers.
+local function leads(status)
+  return status.role == "leader"
+end
+
+-- Transfers leadership of the groups whose status `suits` accepts, to `to` or the voter with the longest log.
+-- Returns the number of these groups, and the errors of failed transfers.
 local function transfer_leadership(to, suits)
   local count, failures = 0, {}
   for _, one in ipairs(raft.declared_groups) do
-    if one.group:is_leader() and (not suits or suits(one.group:status())) then
+    if suits(one.group:status()) then
       local _, err = one.group:try_transfer(to, { timeout = HAND_OVER_TIMEOUT })
       count = count + 1
-      failures[#failures + 1] = err and { name = one.group:status().name, err = err }
+      failures[#failures + 1] = err and { name = one.group:status().name, leader = one.group:leader(), err = err }
     end
   end
   return count, failures
@@ -368,7 +383,9 @@ local function leave_lead_if_full()
   full = group:status().log_full and full + 1 or 0
   if full == FULL then
     full = 0
-    transfer_leadership(nil, others_have_space)
+    transfer_leadership(nil, function(status)
+      return leads(status) and others_have_space(status)
+    end)
   end
 end
 
@@ -405,19 +422,21 @@ local function check(body, field, pattern, expected)
   return value
 end
 
--- The members and their version.
-local function current_members()
-  local members, version = group:read(function(state)
-    return core.encode(state.members), state.version
-  end)
-  return core.decode(members), version
+local function check_id(body)
+  return check(body, "id", "^[%w_.-]+$", "letters, digits, _ . and -")
+end
+
+-- Logs who asks for something. Before it is done: a change may take effect although its request times out.
+local function log_request(msg, what)
+  core.log("info", ("%s asks %s"):format(host.describe_client(msg.src), what))
 end
 
 -- Adds a member or changes its address. Checks first whether the program accepts the new list: if an invalid one were committed, no member
--- could receive any later change. `joins`: the request is for a new member and must not replace an existing one.
-local function add(body, joins)
-  local id = check(body, "id", "^[%w_.-]+$", "letters, digits, _ . and -")
-  local address, why = host.member_address(id, check(body, "address", ":%d+$", "HOST:PORT"))
+-- could receive any later change. `joins`: the request is for a new member and must not replace an existing one. Returns whether the
+-- member is new on the list.
+local function add(msg, joins)
+  local id = check_id(msg.body)
+  local address, why = host.member_address(id, check(msg.body, "address", ":%d+$", "HOST:PORT"))
   if not address then
     core.error(MALFORMED, why)
   end
@@ -427,12 +446,16 @@ local function add(body, joins)
     core.error(PRECONDITION, ("there is a member %s already, at %s: take another id, or move it by `vortex-lua cluster add`"):format(
       id, members[id]))
   end
+  local peer = core.decode(host.describe()).peers[id]
+  local is_there = members[id] == address or (peer and peer.found_at == address) -- members may have exchanged their addresses
   for other, taken in order.sorted_pairs(members) do
-    if taken == address and other ~= id then
+    if taken == address and other ~= id and not is_there then
       core.error(MALFORMED, ("address: %s listens at %s"):format(other, address))
     end
   end
+  log_request(msg, (members[id] and "to move %s to %s" or "to add %s at %s"):format(id, address))
   group:propose { kind = "add", id = id, address = address }
+  return members[id] == nil
 end
 
 -- Status of all groups on this member, with vortex.cluster.
@@ -444,9 +467,32 @@ local function all_status()
   return list
 end
 
--- The program's view of the cluster, with the leaving members.
+-- Asks all connected members. Returns the status of each group's leader by name, and whether any member has ever met the member `id`.
+local function survey(id)
+  local led, met, open = {}, host.has_met(id), 0
+  take_answer(led, { groups = all_status() })
+  for other, peer in order.sorted_pairs(core.decode(host.describe()).peers) do
+    if peer.connected then
+      open = open + 1
+      core.spawn(function()
+        local ok, reply = pcall(core.rpc, other, { type = "vortex.cluster.status", id = id }, { timeout = SURVEY_TIMEOUT })
+        open, met = open - 1, met or (ok and reply.met == true)
+        take_answer(led, ok and reply)
+      end)
+    end
+  end
+  while open > 0 do
+    core.sleep(0.005)
+  end
+  return led, met
+end
+
+-- The program's view of the cluster, with the leaving members, and with new ones that it has not been told yet.
 local function describe()
   local known = core.decode(host.describe())
+  for id, address in pairs(current and current.version > known.version and current.members or {}) do -- order-free: a copy
+    known.members[id] = address
+  end
   known.leaving = core.array()
   for id in order.sorted_pairs(current and current.leaving or {}) do
     known.leaving[#known.leaving + 1] = id
@@ -456,18 +502,22 @@ end
 
 -- The reply has the version without the cluster's identifying bits, which only members may know (cluster/membership.h): every client can
 -- send this request.
-core.on("vortex.cluster.status", function()
+core.on("vortex.cluster.status", function(msg)
   local status = describe()
+  status.met = type(msg.body.id) == "string" and host.has_met(msg.body.id) or nil
   status.version = status.version & VERSION_MASK
   status.groups = core.array(all_status())
   return status
 end)
 
 core.on("vortex.cluster.describe", function()
+  if group:leader() then -- another member may have just answered a change
+    publish { timeout = PERIOD }
+  end
   return { text = require("vortex.cluster.describe").text(describe(), all_status()) }
 end)
 
--- Groups without this node are skipped: no one tells it their leader.
+-- Groups without this node are skipped: no one tells it their leader. A known leader is not enough: it may not hear this member.
 core.on("vortex.cluster.health", function()
   for _, one in ipairs(raft.declared_groups) do
     local status = one.group:status()
@@ -476,6 +526,9 @@ core.on("vortex.cluster.health", function()
       core.error(UNAVAILABLE, ("raft %s knows no leader"):format(status.name))
     elseif status.lost then
       core.error(UNAVAILABLE, ("the log of raft %s was damaged, and has not come back in full yet"):format(status.name))
+    elseif takes_part and not one.group:try_read(function() return true end) then
+      core.error(UNAVAILABLE, ("raft %s cannot serve a read: this member does not reach a leader with a majority, or is far behind"):format(
+        status.name))
     end
   end
   return {}
@@ -486,7 +539,11 @@ core.on("vortex.cluster.metrics", function()
 end)
 
 core.on("vortex.cluster.add", function(msg)
-  add(msg.body)
+  local is_new = add(msg)
+  publish()
+  if is_new and select(2, survey(msg.body.id)) then
+    return { text = ("%s was a member before: with an empty folder it is refused, and needs a new id.\n"):format(msg.body.id) }
+  end
   return {}
 end)
 
@@ -497,32 +554,60 @@ local function join_reply(members, version)
 end
 
 -- A member that asks to join has an empty folder. If it had the id of a founding member, it could count as part of a group's first majority
--- without having that majority's log.
-local function must_not_be_founder(id)
-  if has(core.decode(host.describe()).founders, id) then
+-- without having that majority's log. With the id of any other former member, those that have met that one would refuse it.
+local function must_have_unused_id(body)
+  local id, known = check_id(body), core.decode(host.describe())
+  if has(known.founders, id) then
     core.error(PRECONDITION, ("%s is the id of a founding member, whose data is not in this folder: choose a new id"):format(id))
+  end
+  local runs = known.peers[id] and known.peers[id].connected -- then it has lost nothing, and keeps its address
+  if not runs and body.has_folder ~= true and select(2, survey(id)) then
+    core.error(PRECONDITION, ("%s has been a member, whose data is not in this folder: choose a new id%s"):format(
+      id, known.members[id] and ", and remove " .. id or ""))
   end
 end
 
 core.on("vortex.cluster.join", function(msg)
-  must_not_be_founder(msg.body.id)
-  add(msg.body, true)
+  must_have_unused_id(msg.body)
+  add(msg, true)
   return join_reply(current_members())
 end)
 
 core.on("vortex.cluster.enter", function(msg)
-  must_not_be_founder(msg.body.id)
+  must_have_unused_id(msg.body)
   local members, version = current_members()
-  if members[msg.body.id] ~= msg.body.address then
-    core.error(PRECONDITION, "no member of this id and address has been added")
+  if not members[msg.body.id] or members[msg.body.id] ~= msg.body.address or has(leaving, msg.body.id) then
+    core.error(PRECONDITION, "no member of this id and address has been added") -- app/join.c knows this text
   end
+  log_request(msg, "to enter as " .. msg.body.id)
   return join_reply(members, version)
 end)
 
 --- Answered when the removal is committed. The member ends a little later, when it has left all groups.
 core.on("vortex.cluster.remove", function(msg)
-  group:propose { kind = "leave", id = check(msg.body, "id", "^[%w_.-]+$", "letters, digits, _ . and -") }
+  log_request(msg, "to remove " .. check_id(msg.body))
+  group:propose { kind = "leave", id = msg.body.id }
+  publish()
   return {}
+end)
+
+core.on("vortex.cluster.progress", function(msg)
+  local id, groups = check_id(msg.body), {}
+  local report = require("vortex.cluster.progress")[msg.body.change] or core.error(MALFORMED, "change: add or remove expected")
+  local led, met = survey(id)
+  for i, one in ipairs(raft.declared_groups) do
+    local name = one.group:status().name
+    local status = led[name]
+    groups[i] = {
+      name = name,
+      follows = one.follows,
+      status = status,
+      votes = status and has(status.voters, id),
+      learns = status and has(status.learners, id),
+    }
+  end
+  local text, done = report(id, describe(), groups, met)
+  return { text = core.escape(text) .. "\n", done = done }
 end)
 
 -- The leader of each group, as text.
@@ -539,11 +624,19 @@ core.on("vortex.cluster.transfer", function(msg)
   if to ~= nil and known.members[to] == nil then
     core.error(PRECONDITION, ("%s is no member"):format(to))
   end
-  local count, failures = transfer_leadership(to)
-  if count == 0 then
-    core.error(PRECONDITION, ("%s leads nothing: %s"):format(known.node, leaders()))
+  log_request(msg, "to transfer leadership to " .. (to or "another member"))
+  local led = to and survey(to) or {}
+  local count, failures = transfer_leadership(to, function(status)
+    return leads(status) or has((led[status.name] or status).voters, to)
+  end)
+  if count == 0 and to then
+    core.error(PRECONDITION, ("%s votes in no group yet"):format(to))
+  elseif count == 0 then
+    core.error(PRECONDITION, ("%s leads nothing: %s. Name the member that is to lead"):format(known.node, leaders()))
   elseif failures[1] then
-    core.error(failures[1].err.code, ("%s still leads %s: %s"):format(known.node, failures[1].name, failures[1].err.text))
+    local first = failures[1]
+    local state = first.leader and first.leader .. " still leads" or "no leader is known for"
+    core.error(first.err.code, ("%s %s: %s"):format(state, first.name, first.err.text))
   end
   return {}
 end)
@@ -564,19 +657,25 @@ local function await_snapshot(one, index, deadline)
 end
 
 core.on("vortex.cluster.snapshot", function()
-  local indexes, deadline = {}, core.now() + SNAPSHOT_TIMEOUT
+  local indexes, notes, deadline = {}, {}, core.now() + SNAPSHOT_TIMEOUT
   for i, one in ipairs(raft.declared_groups) do
-    indexes[i] = one.group:status().applied
+    local status = one.group:status()
+    indexes[i] = status.applied
+    if status.applied <= status.snapshot.index then
+      notes[#notes + 1] = ("raft %s: no snapshot taken: nothing was applied here %s\n"):format(
+        core.escape(status.name), status.snapshot.index > 0 and "since the last one" or "yet")
+    end
     core.raft_snapshot(one.group)
   end
   for i, one in ipairs(raft.declared_groups) do
     await_snapshot(one.group, indexes[i], deadline)
   end
-  return {}
+  return { text = notes[1] and table.concat(notes) }
 end)
 
 core.on("vortex.cluster.backup", function(msg)
   if msg.body.ticket == nil then
+    log_request(msg, "for a backup")
     return { ticket = backup.take(core.decode(host.describe()).cluster, raft.declared_groups) }
   end
   return { line = backup.line(msg.body.ticket, msg.body.number) }
@@ -584,7 +683,7 @@ end)
 
 -- Sent by the program when the process is asked to end.
 core.on("vortex.leave", function()
-  transfer_leadership()
+  transfer_leadership(nil, leads)
   host.leave()
 end)
 

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <uv.h>
 
 #include "app/backup.h"
 #include "app/call_command.h"
@@ -17,6 +18,18 @@ enum {
   EXIT_REFUSED = 1,
   EXIT_WRONG = 2,
 };
+
+#define WAIT_NS UINT64_C(60000000000) /* for a change of members */
+#define POLL_MS 50
+
+struct cluster_options {
+  struct tls_files tls;
+  uint64_t timeout_ns;
+  bool no_wait;
+  bool is_quiet;
+};
+
+#define AT(field) offsetof(struct cluster_options, field)
 
 static const char help_command[] = "vortex-lua cluster --help";
 static const struct option_row rows[] = {
@@ -37,8 +50,8 @@ static const struct option_row rows[] = {
              "            vortex-lua serve --join\n"
              "  remove    removes a member from the Raft groups, then from the cluster; its process exits. If the\n"
              "            script sets a group's voters, the member stays (leaving) until the script removes it there\n"
-             "  transfer  makes that member, or the one that is furthest, lead what the asked one leads;\n"
-             "            if that is nothing, says who leads\n"
+             "  transfer  makes ID the leader of all groups in which it votes, through any member. Without ID, the\n"
+             "            asked member gives up what it leads; if that is nothing, it says who leads\n"
              "  snapshot  has the asked member take a snapshot of each of its Raft groups now, and waits until\n"
              "            they are durable: the next start is quick, and the log short\n"
              "  backup    writes the state of all Raft groups to FILE: vortex-lua serve --restore\n"
@@ -48,25 +61,29 @@ static const struct option_row rows[] = {
              "            refuses it has to be asked, by itself; no majority is needed. DANGER: only the newest\n"
              "            folder may come back. An old one has forgotten votes, and answered writes can be lost\n"
              "\n"
-             "Options, before the command:\n"
-             "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE  as for vortex-lua call, if the cluster has TLS\n"
+             "add and remove print their progress and the next step. They wait until the change is done, or needs you.\n"
              "\n"
-             "Exit status: 0, 1 if it was refused, 2 if the command line was wrong."},
-    {"--tls-cert", "FILE", option_text, .offset = offsetof(struct tls_files, cert)},
-    {"--tls-key", "FILE", option_text, .offset = offsetof(struct tls_files, key)},
-    {"--tls-ca", "FILE", option_text, .offset = offsetof(struct tls_files, ca)},
+             "Options:"},
+    {"--no-wait", NULL, option_flag, AT(no_wait), .help = "add and remove return as soon as the change is accepted"},
+    {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns),
+     .help = "how long they wait; the change goes on afterwards (default: 60)"},
+    {.help = "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE  as for vortex-lua call, if the cluster has TLS\n"
+             "\n"
+             "Exit status: 0, 1 if it was refused or is not done in time, 2 if the command line was wrong."},
+    {"--tls-cert", "FILE", option_text, .offset = AT(tls.cert)},
+    {"--tls-key", "FILE", option_text, .offset = AT(tls.key)},
+    {"--tls-ca", "FILE", option_text, .offset = AT(tls.ca)},
     OPTION_HELP(NULL),
     OPTION_VERSION(NULL),
     {0},
 };
 
-static const struct command_line command_line = {help_command, .rows = rows};
+static const struct command_line command_line = {help_command, rows, .help_column = 21};
 
-/* A request, and the field of its reply to print. */
+/* A request. The `text` of its reply is printed. */
 struct member_request {
   struct buf request;
-  const char *printed; /* NULL = nothing */
-  bool is_long;        /* it may take much work: app_request_long() */
+  bool is_long; /* it may take much work: app_request_long() */
 };
 
 static bool complain(const char *what, const char *text)
@@ -110,7 +127,6 @@ static bool make_member_request(struct member_request *o, const char *command, c
 {
   if (strcmp(command, "status") == 0 && argument == NULL) {
     buf_append_str(&o->request, "{\"type\":\"vortex.cluster.describe\"}");
-    o->printed = "text";
     return true;
   }
   if (strcmp(command, "snapshot") == 0 && argument == NULL) {
@@ -129,7 +145,6 @@ static bool make_member_request(struct member_request *o, const char *command, c
     return take_id(o, "vortex.cluster.remove", argument);
   }
   if (strcmp(command, "accept") == 0 && argument != NULL) {
-    o->printed = "text";
     return take_id(o, "vortex.cluster.accept", argument);
   }
   if (strcmp(command, "add") == 0 && argument != NULL) {
@@ -146,43 +161,104 @@ static bool ask(const struct member_request *o, const char *members, const struc
   return good;
 }
 
-static void print_member(struct slice reply, const char *name)
+static void print_text(struct slice reply)
 {
   struct buf text = {0};
-  if (json_value_string(json_member(reply, slice_of(name, strlen(name))), &text)) {
+  if (json_value_string(json_member(reply, SLICE("text")), &text)) {
     lab_print_text(stdout, buf_slice(&text));
+    fflush(stdout);
   }
   buf_free(&text);
 }
 
-int app_cluster(int argc, char **argv)
+/* Asks for the progress of "add" or "remove" until nothing is left to wait for, and prints each new state. `member` begins with the id. */
+static bool await_change(const struct cluster_options *o, const char *members, const char *change, const char *member)
 {
-  struct member_request o = {0};
+  struct buf request = {0};
   struct buf reply = {0};
-  struct tls_files tls = {0};
-  int status = EXIT_WRONG;
-  int rest;
-  enum options_result parsed = command_line_parse(&command_line, &tls, argc, argv, &rest);
-  if (parsed != OPTIONS_RUN) {
-    return parsed == OPTIONS_DONE ? EXIT_OK : EXIT_WRONG;
-  }
-  if (!options_tls_complete(&tls)) {
-    return EXIT_WRONG;
-  }
-  if (argc - rest < 2 || argc - rest > 3) {
-    lab_print(stderr, "vortex-lua: cluster: a command and HOST:PORT expected (%s shows how)", help_command);
-  } else if (strcmp(argv[rest], "backup") == 0 && argc - rest == 3) {
-    status = backup_fetch(argv[rest + 1], &tls, argv[rest + 2]) ? EXIT_OK : EXIT_REFUSED;
-  } else if (make_member_request(&o, argv[rest], argc - rest == 3 ? argv[rest + 2] : NULL)) {
-    buf_append_char(&o.request, '\0');
-    status = ask(&o, argv[rest + 1], &tls, &reply) ? EXIT_OK : EXIT_REFUSED;
-    if (status == EXIT_REFUSED) {
-      lab_print(stderr, "vortex-lua: cluster: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
-    } else if (o.printed != NULL) {
-      print_member(buf_slice(&reply), o.printed);
+  struct buf shown = {0};
+  uint64_t deadline_ns = uv_hrtime() + o->timeout_ns;
+  bool done = false;
+  buf_printf(&request, "{\"type\":\"vortex.cluster.progress\",\"change\":\"%s\",\"id\":\"%.*s\"}%c", change, (int)strcspn(member, "="),
+             member, '\0');
+  do {
+    buf_clear(&reply);
+    bool answered = app_request(members, &o->tls, request.data, &reply);
+    if (answered && !o->is_quiet && !slice_equal(buf_slice(&reply), buf_slice(&shown))) {
+      print_text(buf_slice(&reply));
+      buf_clear(&shown);
+      buf_append_slice(&shown, buf_slice(&reply));
     }
+    done = answered && !slice_equal(json_member(buf_slice(&reply), SLICE("done")), SLICE("false"));
+    if (slice_equal(json_member(buf_slice(&reply), SLICE("code")), SLICE("10"))) {
+      lab_print(stderr, "vortex-lua: the change is accepted. This member's version reports no progress: see vortex-lua cluster status");
+      done = true;
+    }
+    uv_sleep(done ? 0 : POLL_MS);
+  } while (!done && uv_hrtime() < deadline_ns);
+  if (!done) {
+    lab_print(stderr, "vortex-lua: cluster: the change is accepted, but not done in time. It goes on: see vortex-lua cluster status");
   }
-  buf_free(&o.request);
+  buf_free(&request);
+  buf_free(&reply);
+  buf_free(&shown);
+  return done;
+}
+
+/* Returns the exit status. `argument`: NULL = none. */
+static int run(const struct cluster_options *o, const char *command, const char *members, const char *argument)
+{
+  struct member_request request = {0};
+  struct buf reply = {0};
+  int status = EXIT_WRONG;
+  if (make_member_request(&request, command, argument)) {
+    buf_append_char(&request.request, '\0');
+    status = ask(&request, members, &o->tls, &reply) ? EXIT_OK : EXIT_REFUSED;
+  }
+  if (status == EXIT_REFUSED) {
+    lab_print(stderr, "vortex-lua: cluster: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
+  } else if (status == EXIT_OK) {
+    print_text(buf_slice(&reply));
+    bool waits = !o->no_wait && argument != NULL && (strcmp(command, "add") == 0 || strcmp(command, "remove") == 0);
+    status = !waits || await_change(o, members, command, argument) ? EXIT_OK : EXIT_REFUSED;
+  }
+  buf_free(&request.request);
   buf_free(&reply);
   return status;
+}
+
+bool app_cluster_remove(const char *members, const struct tls_files *tls, const char *id)
+{
+  return run(&(struct cluster_options){.tls = *tls, .timeout_ns = WAIT_NS, .is_quiet = true}, "remove", members, id) == EXIT_OK;
+}
+
+int app_cluster(int argc, char **argv)
+{
+  struct cluster_options o = {.timeout_ns = WAIT_NS};
+  const char *words[4] = {0};
+  size_t count = 0;
+  /* Options may stand between the words. The third word is an id or a file, which may begin with one dash. */
+  for (int rest = 1; count < 4; argc -= rest, argv += rest, rest = 1) {
+    if (count != 2 || (argc > 1 && strncmp(argv[1], "--", 2) == 0)) {
+      enum options_result parsed = command_line_parse(&command_line, &o, argc, argv, &rest);
+      if (parsed != OPTIONS_RUN) {
+        return parsed == OPTIONS_DONE ? EXIT_OK : EXIT_WRONG;
+      }
+    }
+    if (rest >= argc) {
+      break;
+    }
+    words[count++] = argv[rest];
+  }
+  if (!options_tls_complete(&o.tls)) {
+    return EXIT_WRONG;
+  }
+  if (count < 2 || count > 3) {
+    lab_print(stderr, "vortex-lua: cluster: a command and HOST:PORT expected (%s shows how)", help_command);
+    return EXIT_WRONG;
+  }
+  if (strcmp(words[0], "backup") == 0 && count == 3) {
+    return backup_fetch(words[1], &o.tls, words[2]) ? EXIT_OK : EXIT_REFUSED;
+  }
+  return run(&o, words[0], words[1], words[2]);
 }

@@ -41,6 +41,9 @@ static const char *objection(const char *text, struct address *address)
   if (address->host[0] == '\0') {
     return "the host is missing";
   }
+  if (address_is_wildcard(address)) {
+    return "nobody can be reached at 0.0.0.0 or [::]: give the address of the member's machine";
+  }
   return strtol(address->port, NULL, 10) == 0 ? "nobody can be reached at port 0" : NULL;
 }
 
@@ -66,6 +69,24 @@ static int l_member_address(lua_State *L)
   return 1;
 }
 
+/* Lua: has_met(id) -> whether a member of this id has ever been connected */
+static int l_has_met(lua_State *L)
+{
+  lua_pushboolean(L, cluster_has_met(cluster_of(L), luaL_checkstring(L, 1)));
+  return 1;
+}
+
+/* Lua: describe_client(src) -> its address and certificate, for the log */
+static int l_describe_client(lua_State *L)
+{
+  struct buf text = {0};
+  const char *name = luaL_checkstring(L, 1);
+  cluster_describe_client(cluster_of(L), slice_of(name, strlen(name)), &text);
+  lua_pushlstring(L, text.data, text.len);
+  buf_free(&text);
+  return 1;
+}
+
 /* Lua: leave(): leadership has been transferred, the process may end */
 static int l_leave(lua_State *L)
 {
@@ -77,7 +98,13 @@ static int l_leave(lua_State *L)
 static int open(lua_State *L)
 {
   static const luaL_Reg functions[] = {
-      {"set_members", l_set_members}, {"member_address", l_member_address}, {"describe", l_describe}, {"leave", l_leave}, {NULL, NULL},
+      {"set_members", l_set_members},
+      {"member_address", l_member_address},
+      {"describe", l_describe},
+      {"has_met", l_has_met},
+      {"describe_client", l_describe_client},
+      {"leave", l_leave},
+      {NULL, NULL},
   };
   luaL_newlibtable(L, functions);
   lua_pushvalue(L, lua_upvalueindex(1));

@@ -2,23 +2,25 @@
  * --cluster, or from a running cluster (--join). Later starts take it from the data folder. */
 #include "app/serve_command.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "app/backup.h"
-#include "app/call_command.h"
 #include "app/config_file.h"
+#include "app/join.h"
 #include "app/options.h"
 #include "app/run.h"
 #include "app/skip.h"
 #include "base/memory.h"
 #include "base/mix.h"
+#include "host/segment_dir.h"
 #include "lab/run/print.h"
-#include "json/iter.h"
 
 #define CLIENT_IDLE_MS 600000
+#define LONE_WAIT_NS   UINT64_C(3000000000) /* members call a missing one every two seconds (PEERS_RETRY_MAX_MS) */
 
 static const char help_command[] = "vortex-lua serve --help";
 
@@ -29,12 +31,13 @@ struct serve {
   struct address listen;
   struct address client;
   struct address http;
-  const char *join;    /* members to ask; NULL = --join is not given */
+  struct join join;    /* no `members` = --join is not given */
   const char *restore; /* backup for the first start; NULL = none */
   struct skip_list skips;
   struct buf config_text; /* text of --config; option values point into it */
   bool has_read_config;
   struct buf cluster;
+  struct buf folder; /* the data folder, if its name has a comment in it */
 };
 
 static bool complain(const char *option, const char *what, const char *text)
@@ -92,7 +95,7 @@ static bool parse_cluster(const struct option_row *row, const char *text, void *
     if (rest != NULL) {
       *rest++ = '\0';
     }
-    good = add_member(s, row->name, one);
+    good = add_member(s, row->name, one + strspn(one, " "));
   }
   free(copy);
   return good;
@@ -153,7 +156,8 @@ static const struct option_row rows[] = {
     {"--data", "DIR", parse_folder, AT(config.folder), .help = "the folder for everything that must outlive the process"},
     {"--client", "HOST:PORT", parse_address, AT(client), .help = "listen for clients there: a line of JSON a message"},
     {"--client-idle", "SECONDS", parse_idle, AT(config.idle_ms), .help = "close idle client connections after this time (default: 600)"},
-    {"--http", "HOST:PORT", parse_address, AT(http), .help = "speak HTTP there: POST /rpc, GET /status, /health and /metrics"},
+    {"--http", "HOST:PORT", parse_address, AT(http),
+     .help = "speak HTTP there: POST /rpc, GET /status, /health, /readyz, /livez and /metrics"},
     {"--http-name", "NAME", option_text, AT(config.http_name), .help = "another name by which clients may call that server"},
     {"--address", "HOST:PORT", parse_reachable, AT(address),
      .help = "where the others can reach this member, with --join or when it has moved: there it listens. They\n"
@@ -168,6 +172,9 @@ static const struct option_row rows[] = {
      .help = "accept connections from other machines without TLS: for a trusted network"},
     {"--skip", "GROUP:ENTRY", parse_skip, AT(skips),
      .help = "leave out an entry of a Raft group's log that no member can apply: give it to all of them"},
+    {"--lone-wait", "SECONDS", option_seconds, AT(config.lone_wait_ns),
+     .help = "a member that has always been alone listens this long before it serves: if its folder was\n"
+             "lost, its former members call (default: 3)"},
     {"--log-level", "LEVEL", options_log_level, AT(common.log_level), .help = "debug, info, warn or error (default: info)"},
     {"--log-json", NULL, option_flag, AT(common.log_json), .help = "write the log as JSON lines"},
     {"--rpc-timeout", "SECONDS", option_positive_seconds, AT(common.rpc_timeout_ns), .help = "default timeout of an RPC (default: 1)"},
@@ -181,7 +188,7 @@ static const struct option_row rows[] = {
     {"--cluster-id", "TEXT", parse_id, AT(config.cluster), .help = "tells clusters apart (default: made of the members' names)"},
     {"--restore", "FILE", option_text, AT(restore),
      .help = "a new cluster begins with what `vortex-lua cluster backup` wrote: for all its members"},
-    {"--join", "HOST:PORT,...", option_text, AT(join),
+    {"--join", "HOST:PORT,...", option_text, AT(join.members),
      .help = "enter a running cluster: where some of its members listen for clients. From another machine,\n"
              "`vortex-lua cluster add` on one of theirs comes first"},
     {.help = "\n"
@@ -193,27 +200,93 @@ static const struct option_row rows[] = {
 
 static const struct command_line command_line = {help_command, rows, .help_column = 25};
 
+/* Counts the paths that consist of `path` and a match of the glob pattern `suffix`. Appends the first to *first, unless that is NULL. */
+static size_t find_paths(const char *path, const char *suffix, struct buf *first)
+{
+  struct buf pattern = {0};
+  glob_t found = {0};
+  for (const char *at = path; *at != '\0'; at++) {
+    buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "", *at);
+  }
+  buf_printf(&pattern, "%s%c", suffix, '\0');
+  size_t count = glob(pattern.data, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+  if (count > 0 && first != NULL) {
+    buf_append_str(first, found.gl_pathv[0]);
+  }
+  globfree(&found);
+  buf_free(&pattern);
+  return count;
+}
+
+static bool folder_has(const struct serve *s, const char *pattern)
+{
+  return find_paths(s->config.folder, pattern, NULL) > 0;
+}
+
 /* Whether this is the first start: the folder has no member list. */
 static bool is_new(const struct serve *s)
 {
-  struct buf path = {0};
-  buf_printf(&path, "%s/members%c", s->config.folder, '\0');
-  bool found = access(path.data, F_OK) == 0;
-  buf_free(&path);
-  return !found;
+  return !folder_has(s, "/members");
+}
+
+/* The first release took a comment behind `data =` for a part of the name. The comment may have been edited since. */
+static bool find_commented_folder(struct serve *s)
+{
+  if (s->config_text.len == 0 || s->config.folder == NULL || !is_new(s)) {
+    return true;
+  }
+  size_t count = find_paths(s->config.folder, "[ \t]*#*/members", &s->folder);
+  if (count > 1) {
+    return complain("--data", "several folders have this name and a comment; rename the member's to", s->config.folder);
+  }
+  if (count == 1) {
+    s->folder.data[s->folder.len - strlen("/members")] = '\0';
+    lab_print(stderr, "vortex-lua: data: using \"%s\", which has a comment in its name. Rename it to %s while the member is stopped",
+              s->folder.data, s->config.folder);
+    s->config.folder = s->folder.data;
+  }
+  return true;
+}
+
+/* Cleaners of temporary folders delete the files that are not written to. With --cluster-id a new identity can be made. */
+static bool check_identity(const struct serve *s)
+{
+  bool was_used = !is_new(s) || (s->restore == NULL && folder_has(s, "/[0-9]*" SEGMENT_SUFFIX));
+  if (!was_used || folder_has(s, "/identity")) {
+    return true;
+  }
+  lab_print(stderr, "vortex-lua: %s/identity is missing, though a member has used this folder. %s", s->config.folder,
+            s->config.cluster != NULL ? "A new one is made: members that knew the old one will refuse this member"
+                                      : "Remove this member, and add one with a new id. If most members have lost the file: stop all, "
+                                        "delete it on all, and start all with the same --cluster-id");
+  return s->config.cluster != NULL;
+}
+
+/* Only a first start is refused for its addresses; later the log warns (cluster/cluster.c). */
+static bool check_addresses(const struct serve *s)
+{
+  struct buf why = {0};
+  bool good = !is_new(s) || membership_check_addresses(&s->config.membership, &why);
+  if (!good) {
+    lab_print(stderr, "vortex-lua: %.*s", (int)why.len, why.data);
+  }
+  buf_free(&why);
+  return good;
 }
 
 static bool is_complete(const struct serve *s)
 {
   const char *missing = s->config.node == NULL ? "--id" : s->config.folder == NULL ? "--data" : NULL;
   if (missing == NULL && is_new(s)) {
-    missing = s->join != NULL ? (s->address.port[0] == '\0' ? "--address" : NULL) : s->config.membership.count == 0 ? "--cluster" : NULL;
+    missing = s->join.members != NULL           ? (s->address.port[0] == '\0' ? "--address" : NULL)
+              : s->config.membership.count == 0 ? "--cluster"
+                                                : NULL;
   }
   if (missing != NULL) {
     fprintf(stderr, "vortex-lua: %s is missing (%s shows how)\n", missing, help_command);
     return false;
   }
-  if (s->join == NULL && s->config.membership.count > 0 && membership_find(&s->config.membership, s->config.node) == NULL) {
+  if (s->join.members == NULL && s->config.membership.count > 0 && membership_find(&s->config.membership, s->config.node) == NULL) {
     return complain("--id", "it is not in --cluster", s->config.node);
   }
   return true;
@@ -229,42 +302,6 @@ static void name_cluster(struct serve *s, uint64_t sum)
   }
   buf_printf(&s->cluster, "%016llx%c", (unsigned long long)sum, '\0');
   s->config.cluster = s->cluster.data;
-}
-
-/* Reads the cluster's reply to a new member. */
-static bool parse_invitation(struct serve *s, struct slice reply)
-{
-  bool good = membership_read(&s->config.membership, reply);
-  json_value_string(json_member(reply, SLICE("cluster")), &s->cluster);
-  buf_append_char(&s->cluster, '\0');
-  s->config.cluster = s->cluster.data;
-  return good;
-}
-
-/* `type`: "enter" for a member that was added before, or "join" to be added now. */
-static bool ask_to(struct serve *s, const char *type, struct buf *reply)
-{
-  struct buf request = {0};
-  buf_printf(&request, "{\"type\":\"vortex.cluster.%s\",\"id\":\"%s\",\"address\":\"", type, s->config.node);
-  address_write(&s->address, &request);
-  buf_printf(&request, "\"}%c", '\0');
-  buf_clear(reply);
-  bool good = app_request(s->join, &s->config.tls, request.data, reply);
-  buf_free(&request);
-  return good;
-}
-
-/* Asks a running cluster for membership. False: refused, and a message is on stderr. */
-static bool join(struct serve *s)
-{
-  struct buf reply = {0};
-  bool good = (ask_to(s, "enter", &reply) || ask_to(s, "join", &reply)) && parse_invitation(s, buf_slice(&reply));
-  if (!good) {
-    lab_print(stderr, "vortex-lua: --join: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
-    fprintf(stderr, "vortex-lua: from another machine, it has to be added on one of the cluster's first: vortex-lua cluster add\n");
-  }
-  buf_free(&reply);
-  return good;
 }
 
 /* --address overrides the member list, at every start: the member may have moved while it was down, and then none of the others can tell
@@ -314,14 +351,20 @@ static enum options_result parse(struct serve *s, int argc, char **argv)
     return read;
   }
   bool has_script = (rest >= argc && s->common.script != NULL) || options_parse_script(&s->common, argc - rest, argv + rest, help_command);
-  if (!has_script || !is_complete(s) || !options_tls_complete(&s->config.tls)) {
+  if (!has_script || !find_commented_folder(s) || !is_complete(s) || !check_identity(s) || !options_tls_complete(&s->config.tls)) {
     return OPTIONS_BAD;
   }
   s->common.late_reply_ns = 0; /* no limit: the connection shows whether the client is still there */
-  if (is_new(s) && s->join != NULL) {
-    return join(s) ? OPTIONS_RUN : OPTIONS_BAD;
+  if (is_new(s) && s->join.members != NULL) {
+    membership_free(&s->config.membership);
+    parse_own_address(s);
+    return check_addresses(s) && join_cluster(&s->join, &s->config, &s->address, folder_has(s, "/identity")) ? OPTIONS_RUN : OPTIONS_BAD;
   }
+  s->config.wants_to_join = s->join.members != NULL;
   parse_own_address(s);
+  if (!check_addresses(s)) {
+    return OPTIONS_BAD;
+  }
   membership_set_founders(&s->config.membership);
   uint64_t restored = 0;
   if (is_new(s) && s->restore != NULL && !backup_restore(s->restore, s->config.folder, s->config.node, &s->config.membership, &restored)) {
@@ -336,13 +379,18 @@ static enum options_result parse(struct serve *s, int argc, char **argv)
 
 int app_serve(int argc, char **argv)
 {
-  struct serve s = {.config = {.idle_ms = CLIENT_IDLE_MS}};
+  struct serve s = {.config = {.idle_ms = CLIENT_IDLE_MS, .lone_wait_ns = LONE_WAIT_NS}};
   enum options_result parsed = parse(&s, argc, argv);
   int status = parsed == OPTIONS_DONE ? 0 : 1;
   if (parsed == OPTIONS_RUN) {
     s.common.skips = &s.skips.skips;
     status = app_run(&s.common, &s.config);
   }
+  if (status != 0) {
+    join_undo(&s.join, &s.config);
+  }
+  buf_free(&s.join.cluster);
+  buf_free(&s.folder);
   skip_free(&s.skips);
   membership_free(&s.config.membership);
   buf_free(&s.cluster);

@@ -64,6 +64,18 @@ void address_write(const struct address *a, struct buf *out)
   buf_printf(out, strchr(a->host, ':') != NULL ? "[%s]:%s" : "%s:%s", a->host, a->port);
 }
 
+bool address_equal(const struct address *a, const struct address *b)
+{
+  return strcmp(a->host, b->host) == 0 && strcmp(a->port, b->port) == 0;
+}
+
+bool address_is_wildcard(const struct address *a)
+{
+  struct in_addr in;
+  struct in6_addr in6;
+  return (inet_aton(a->host, &in) != 0 && in.s_addr == 0) || (inet_pton(AF_INET6, a->host, &in6) == 1 && IN6_IS_ADDR_UNSPECIFIED(&in6));
+}
+
 static bool is_loopback_4(const struct in_addr *a)
 {
   return ntohl(a->s_addr) >> 24 == 127;
@@ -88,13 +100,13 @@ bool address_is_local(const struct address *a)
          (inet_pton(AF_INET6, a->host, &in6) == 1 && is_loopback_6(&in6));
 }
 
-static void name_socket(int fd, struct buf *name)
+void address_of_socket(int fd, bool other_end, struct buf *name)
 {
   struct sockaddr_storage at = {.ss_family = AF_UNSPEC};
   socklen_t len = sizeof at;
   char host[NI_MAXHOST];
   char port[NI_MAXSERV];
-  if (getsockname(fd, (struct sockaddr *)&at, &len) == 0 &&
+  if ((other_end ? getpeername(fd, (struct sockaddr *)&at, &len) : getsockname(fd, (struct sockaddr *)&at, &len)) == 0 &&
       getnameinfo((struct sockaddr *)&at, len, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
     buf_printf(name, at.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
   }
@@ -126,17 +138,20 @@ int address_listen(const struct address *a, struct buf *name)
   int error = getaddrinfo(a->host[0] != '\0' ? a->host : NULL, a->port, &hints, &found);
   if (error != 0) {
     buf_append_str(name, gai_strerror(error));
+    errno = EADDRNOTAVAIL;
     return -1;
   }
   int fd = -1;
   for (const struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next) {
     fd = listen_on(at);
   }
+  error = errno;
   if (fd < 0) {
-    buf_append_str(name, strerror(errno));
+    buf_append_str(name, strerror(error));
   } else {
-    name_socket(fd, name);
+    address_of_socket(fd, false, name);
   }
   freeaddrinfo(found);
+  errno = error;
   return fd;
 }

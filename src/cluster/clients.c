@@ -510,6 +510,23 @@ struct clients *clients_new(const struct clients_config *config, int fd)
   return c;
 }
 
+void clients_describe(const struct clients *c, struct slice name, struct buf *out)
+{
+  uint64_t number;
+  struct slice node;
+  bool is_ours = client_protocol_name(name, &number, &node) && slice_equal(node, buf_slice(&c->node));
+  const struct client *client = is_ours ? map_get(&c->by_number, number) : NULL;
+  if (client == NULL || client->stream.closing) {
+    buf_append_slice(out, name);
+    return;
+  }
+  address_of_socket(client->stream.fd, true, out);
+  if (client->stream.tls != NULL) {
+    buf_append_str(out, " with certificate ");
+    tls_link_subject(client->stream.tls, out);
+  }
+}
+
 size_t clients_count(const struct clients *c)
 {
   return c->by_number.len;

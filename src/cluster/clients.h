@@ -87,4 +87,7 @@ bool clients_written(const struct clients *c);
 void clients_close(struct clients *c);
 void clients_free(struct clients *c);
 
+/* Appends the address and certificate of the client with this name; the name itself if it has no connection here. */
+void clients_describe(const struct clients *c, struct slice name, struct buf *out);
+
 #endif

@@ -41,8 +41,10 @@ struct cluster {
   struct child_process *child; /* NULL = its thread could not be started */
   struct stream_hub hub;
   struct peers *peers;     /* NULL before the start */
-  struct clients *clients; /* NULL before the start */
+  struct clients *clients; /* NULL until the member serves */
   struct http *http;       /* NULL = no HTTP */
+  struct address listens;  /* for members */
+  uv_timer_t lone_timer;   /* delays the service of a lone founder */
   int peer_fd;
   int client_fd; /* -1 = no client port */
   int http_fd;
@@ -244,6 +246,24 @@ static void connect_members(struct cluster *c)
   }
 }
 
+/* Logs the differences between the member list and the next one. */
+static void log_changes(const struct cluster *c, const struct membership *next)
+{
+  for (size_t i = 0; i < next->count; i++) {
+    const struct membership_member *m = &next->members[i];
+    const struct membership_member *old = membership_find(&c->membership, m->id);
+    if (old == NULL || !address_equal(&old->address, &m->address)) {
+      host_log_printf(host_log(c->host), LOG_INFO, "member list: %s %s %s:%s", m->id, old == NULL ? "is added at" : "moves to",
+                      m->address.host, m->address.port);
+    }
+  }
+  for (size_t i = 0; i < c->membership.count; i++) {
+    if (membership_find(next, c->membership.members[i].id) == NULL) {
+      host_log_printf(host_log(c->host), LOG_INFO, "member list: %s is removed", c->membership.members[i].id);
+    }
+  }
+}
+
 bool cluster_set_members(struct cluster *c, uint64_t version, struct slice json)
 {
   struct membership now = {0};
@@ -259,7 +279,9 @@ bool cluster_set_members(struct cluster *c, uint64_t version, struct slice json)
       peers_remove(c->peers, c->membership.members[i].id);
     }
   }
-  bool moves = membership_moves(&c->membership, &now, c->config->node);
+  log_changes(c, &now);
+  bool moves = membership_moves(&c->membership, &now, c->config->node) &&
+               !address_equal(&membership_find(&now, c->config->node)->address, &c->listens);
   membership_read_members(&c->membership, json);
   membership_free(&now);
   c->membership.version = version;
@@ -276,12 +298,68 @@ bool cluster_set_members(struct cluster *c, uint64_t version, struct slice json)
   return true;
 }
 
+static void set_must_stay(const struct cluster *c)
+{
+  if (c->config->must_stay != NULL) {
+    *c->config->must_stay = c->identity.known_peers.len > 0 || c->identity.is_taken;
+  }
+}
+
 /* Accepts a newer member list from another member. Before the first decided one, only members that this node has met are believed. */
 static void on_members(void *arg, const struct hello *h, bool met)
 {
   const struct cluster *c = arg;
   if (c->membership.version > 0 ? membership_is_newer(h->version, c->membership.version) : met) {
     cluster_set_members(arg, h->version, h->members);
+  }
+}
+
+/* Whether this member has founded its cluster alone, and has never met another one. */
+static bool is_lone_founder(const struct cluster *c)
+{
+  return c->membership.founder_count == 1 && strcmp(c->membership.founders[0], c->config->node) == 0 && c->identity.known_peers.len == 0;
+}
+
+/* A lone founder that has lost its folder founds a second cluster of the same name, and is its majority. Only a call from a member of the
+ * first one shows that: its list has this member, and a version from another founding. */
+static void on_stranger(void *arg, const struct hello *h, const char *host)
+{
+  struct cluster *c = arg;
+  struct membership theirs = {0};
+  const char *self = c->config->node;
+  bool is_other_founding = h->version > 0 && h->version / MEMBERSHIP_CHANGES_MAX != c->membership.version / MEMBERSHIP_CHANGES_MAX;
+  if (is_lone_founder(c) && is_other_founding && membership_read_members(&theirs, h->members) && membership_find(&theirs, self) != NULL &&
+      membership_find(&theirs, h->from) != NULL) {
+    host_log_printf(host_log(c->host), LOG_ERROR,
+                    "%s (%s) knows %s as a member of a running cluster, whose data is not in %s: stopping. Correct --data; or, if the "
+                    "folder is lost, remove %s from that cluster and join with a new id",
+                    h->from, host, self, c->config->folder, self);
+    uv_timer_stop(&c->lone_timer);
+    host_stop(c->host, true);
+  }
+  membership_free(&theirs);
+}
+
+static void on_refused(void *arg)
+{
+  struct cluster *c = arg;
+  if (c->config->must_stay != NULL && c->identity.known_peers.len == 0) {
+    host_log_write(host_log(c->host), LOG_ERROR, SLICE("the cluster refuses this new member: stopping"));
+    host_stop(c->host, true);
+  }
+}
+
+bool cluster_has_met(const struct cluster *c, const char *id)
+{
+  return dict_get(&c->identity.known_peers, slice_of(id, strlen(id))) != NULL;
+}
+
+void cluster_describe_client(const struct cluster *c, struct slice name, struct buf *out)
+{
+  if (c->clients != NULL) {
+    clients_describe(c->clients, name, out);
+  } else {
+    buf_append_slice(out, name);
   }
 }
 
@@ -352,6 +430,35 @@ static void start_http(struct cluster *c)
       c->http_fd);
 }
 
+/* Accepts clients. Until then, they wait in the queues of the listening sockets. */
+static void serve(struct cluster *c)
+{
+  const struct cluster_config *config = c->config;
+  c->clients = clients_new(
+      &(struct clients_config){
+          .hub = &c->hub,
+          .log = host_log(c->host),
+          .node = config->node,
+          .line_max_bytes = host_line_max_bytes(c->host),
+          .held_max = HELD_MAX,
+          .idle_ms = config->idle_ms,
+          .tls = c->tls,
+          .reserved = RESERVED_FDS + (c->http_fd >= 0 ? c->http_max : 0),
+          .line = on_client_line,
+          .later = on_later_line,
+          .arg = c,
+      },
+      c->client_fd);
+  if (c->http_fd >= 0) {
+    start_http(c);
+  }
+}
+
+static void on_still_alone(uv_timer_t *timer)
+{
+  serve(timer->data);
+}
+
 static void transport_start(void *self)
 {
   struct cluster *c = self;
@@ -371,6 +478,8 @@ static void transport_start(void *self)
           .reserved = PEERS_FDS,
           .random = draw,
           .members = on_members,
+          .stranger = on_stranger,
+          .refused = on_refused,
           .line = on_peer_line,
           .arg = c,
       },
@@ -378,25 +487,18 @@ static void transport_start(void *self)
   buf_free(&hash);
   connect_members(c);
   peers_set_membership(c->peers, &c->membership);
-  c->clients = clients_new(
-      &(struct clients_config){
-          .hub = &c->hub,
-          .log = host_log(c->host),
-          .node = config->node,
-          .line_max_bytes = host_line_max_bytes(c->host),
-          .held_max = HELD_MAX,
-          .idle_ms = config->idle_ms,
-          .tls = c->tls,
-          .reserved = RESERVED_FDS + (c->http_fd >= 0 ? c->http_max : 0),
-          .line = on_client_line,
-          .later = on_later_line,
-          .arg = c,
-      },
-      c->client_fd);
-  if (c->http_fd >= 0) {
-    start_http(c);
+  for (size_t i = 0; i < config->membership.count; i++) {
+    peers_set_fallback(c->peers, config->membership.members[i].id, &config->membership.members[i].address);
   }
   say_init(c);
+  if (is_lone_founder(c) && c->membership.count == 1 && config->lone_wait_ns > 0) {
+    host_log_printf(host_log(c->host), LOG_INFO, "the only member: serves in %g s, unless a former member calls (--lone-wait)",
+                    (double)config->lone_wait_ns / 1e9);
+    uv_update_time(host_loop(c->host));
+    uv_timer_start(&c->lone_timer, on_still_alone, config->lone_wait_ns / 1000000, 0);
+  } else {
+    serve(c);
+  }
 }
 
 static bool transport_output_drained(void *self)
@@ -404,6 +506,7 @@ static bool transport_output_drained(void *self)
   struct cluster *c = self;
   uint64_t now = uv_now(host_loop(c->host));
   if (c->clients == NULL) {
+    uv_timer_stop(&c->lone_timer);
     return true;
   }
   clients_stop(c->clients);
@@ -437,6 +540,7 @@ static void transport_close_handles(void *self)
   }
   uv_close((uv_handle_t *)&c->idle, NULL);
   uv_close((uv_handle_t *)&c->handover_timer, NULL);
+  uv_close((uv_handle_t *)&c->lone_timer, NULL);
 }
 
 static void transport_free(void *self)
@@ -464,6 +568,7 @@ static void transport_free(void *self)
   if (c->child != NULL) {
     child_process_free(c->child);
   }
+  set_must_stay(c);
   membership_free(&c->membership);
   identity_close(&c->identity);
   stream_hub_free(&c->hub);
@@ -546,6 +651,10 @@ static void tell_differences(const struct cluster *c)
   if (text.len > 0) {
     host_log_printf(host_log(c->host), LOG_WARN, format, (int)text.len, text.data, c->config->folder);
   }
+  buf_clear(&text);
+  if (!membership_check_addresses(&c->membership, &text) || !membership_check_addresses(given, &text)) {
+    host_log_write(host_log(c->host), LOG_WARN, buf_slice(&text));
+  }
   buf_free(&text);
 }
 
@@ -557,12 +666,34 @@ static int open_membership(struct cluster *c)
   if (wrong == NULL && membership_find(&c->membership, config->node) == NULL) {
     wrong = "this node is no member of its cluster any more";
   }
+  if (wrong == NULL && config->wants_to_join && is_lone_founder(c)) {
+    wrong = "this folder has founded a cluster of its own, so it cannot join another. To join, delete it with its data; to keep that "
+            "cluster, leave out --join";
+  }
   if (wrong != NULL) {
     host_log_printf(host_log(c->host), LOG_ERROR, "%s: %s", config->folder, wrong);
     return -1;
   }
   tell_differences(c);
   return 0;
+}
+
+/* The saved address of this member; or that of --cluster, if the saved one is not this machine's any more. */
+static const struct address *own_address(const struct cluster *c)
+{
+  const struct address *saved = &membership_find(&c->membership, c->config->node)->address;
+  const struct membership_member *given = membership_find(&c->config->membership, c->config->node);
+  if (given == NULL || address_equal(saved, &given->address)) {
+    return saved;
+  }
+  struct buf name = {0};
+  int fd = address_listen(saved, &name);
+  bool is_gone = fd < 0 && errno == EADDRNOTAVAIL;
+  if (fd >= 0) {
+    close(fd);
+  }
+  buf_free(&name);
+  return is_gone ? &given->address : saved;
 }
 
 int cluster_open(struct host *h, const struct cluster_config *config, struct transport *transport)
@@ -577,7 +708,8 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
   c->http_max = c->http_max > HTTP_CONNECTIONS_MAX ? HTTP_CONNECTIONS_MAX : c->http_max;
   uv_idle_init(host_loop(h), &c->idle);
   uv_timer_init(host_loop(h), &c->handover_timer);
-  c->idle.data = c->handover_timer.data = c;
+  uv_timer_init(host_loop(h), &c->lone_timer);
+  c->idle.data = c->lone_timer.data = c->handover_timer.data = c;
   *transport = (struct transport){
       .self = c,
       .start = transport_start,
@@ -589,7 +721,9 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
       .close_handles = transport_close_handles,
       .free = transport_free,
   };
-  if (identity_open(&c->identity, config->folder, config->node, config->cluster, host_random(h), &why) != 0) {
+  int opened = identity_open(&c->identity, config->folder, config->node, config->cluster, host_random(h), &why);
+  set_must_stay(c);
+  if (opened != 0) {
     host_log_printf(host_log(h), LOG_ERROR, "%.*s", (int)why.len, why.data);
     buf_free(&why);
     return -1;
@@ -600,8 +734,8 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
   }
   transport->disk = durable_disk_ops(c->disk);
   transport->child = c->child = child_process_new(host_loop(h), on_work, h);
-  const struct membership_member *self = membership_find(&c->membership, config->node);
-  c->peer_fd = open_listener(h, config->listen != NULL ? config->listen : &self->address, "members");
+  c->listens = config->listen != NULL ? *config->listen : *own_address(c);
+  c->peer_fd = is_safe(c, &c->listens, "members", c->tls != NULL) ? open_listener(h, &c->listens, "members") : -1;
   if (c->peer_fd >= 0 && config->clients != NULL) {
     c->client_fd = open_listener(h, config->clients, "clients");
   }

@@ -32,6 +32,12 @@ struct cluster_config {
   bool insecure;                 /* accept other addresses without TLS */
   uint64_t idle_ms;              /* idle time after which a client's connection is closed */
   const char *http_name;         /* host name that HTTP clients may use beside the address; NULL = none */
+  uint64_t lone_wait_ns;         /* how long a member that has always been alone listens for others before it serves */
+  bool wants_to_join;            /* --join is given, though the folder has a member list */
+
+  /* Only for the first start after a join, else NULL. Such a member ends if it is refused before it has met any other. Gets, at the end,
+   * whether it has met one, or another process runs on its folder: then it has to stay on the member list. */
+  bool *must_stay;
 
   /* Appends a hash of the script and of everything it has loaded, as text. Called when the node starts. */
   void (*script_hash)(void *arg, struct buf *out);
@@ -50,6 +56,12 @@ bool cluster_set_members(struct cluster *c, uint64_t version, struct slice json)
  * "segment_in_hand"}. "refused" counts rejected connections on the members' port; "segment_in_hand" tells whether the next log segment is
  * preallocated. */
 void cluster_describe(const struct cluster *c, struct buf *out);
+
+/* Whether a member of this id has ever been connected to this one. */
+bool cluster_has_met(const struct cluster *c, const char *id);
+
+/* Appends who a client is, for the log. `name` is the src of its message. */
+void cluster_describe_client(const struct cluster *c, struct slice name, struct buf *out);
 
 /* Leadership has been transferred: the node may stop. */
 void cluster_leave(struct cluster *c);

@@ -11,6 +11,9 @@
 #include "cluster/frame.h"
 #include "cluster/peers_internal.h"
 
+#define NO_MEMBER     "it is no member of this cluster"
+#define WRONG_ADDRESS "an address is wrong"
+
 enum handshake {
   HANDSHAKE_DONE,
   HANDSHAKE_WAITS,
@@ -90,9 +93,13 @@ static const char *reject_reason(struct peers *p, const struct hello *h)
 {
   const char *self = p->config.identity->self.from;
   if (strcmp(h->to, self) != 0) {
-    return say(p, "this is %s, not %s: an address is wrong", self, h->to);
+    return say(p, "this is %s, not %s: " WRONG_ADDRESS, self, h->to);
   }
   const char *why = identity_reject_reason(p->config.identity, h);
+  if (why != NULL && !identity_has_met(p->config.identity, h) && peers_is_connected(p, h->from, h->start)) {
+    return say(p, "it belongs to another cluster, or has a wrong id: the real %s is connected. Correct the options of the refused process",
+               h->from);
+  }
   if (why == NULL && strcmp(h->script, p->script) != 0) {
     return say(p, "scripts differ: %s runs %s, and %s runs %s", h->from, h->script, self, p->script);
   }
@@ -170,7 +177,11 @@ static enum handshake accept_stranger(struct link *l, const struct hello *h, con
   if (find(p, h->from) != NULL) {
     return admit(l, h, why);
   }
-  *why = "it is no member of this cluster";
+  const struct hello *self = &p->config.identity->self;
+  if (p->config.stranger != NULL && strcmp(h->cluster, self->cluster) == 0 && strcmp(h->to, self->from) == 0) {
+    p->config.stranger(p->config.arg, h, l->host);
+  }
+  *why = NO_MEMBER;
   if (identity_has_met(p->config.identity, h) && identity_reject_reason(p->config.identity, h) == NULL) {
     say_hello(l, h->from, *why);
     peers_refuse(l, h->from, *why);
@@ -207,6 +218,28 @@ static enum handshake accept_inbound(struct link *l, const struct hello *h)
   return HANDSHAKE_DONE;
 }
 
+/* Ends a dialled connection. A reason calls the refused member "it", so the log has to say which one that is. */
+static void back_off_refused(struct link *l, bool by_us, const char *why)
+{
+  const char *self = l->peers->config.identity->self.from;
+  struct buf text = {0};
+  if (by_us) {
+    buf_printf(&text, "%s (this member) refuses %s: ", self, l->peer->id);
+  } else if (strstr(why, WRONG_ADDRESS) != NULL) {
+    buf_append_str(&text, "another member answers there: ");
+  } else {
+    struct sockaddr_storage own = {.ss_family = AF_UNSPEC};
+    socklen_t len = sizeof own;
+    char host[INET6_ADDRSTRLEN];
+    getsockname(l->stream.fd, (struct sockaddr *)&own, &len);
+    dial_name_machine((const struct sockaddr *)&own, host);
+    buf_printf(&text, "%s refuses %s (this member, from %s), and says of %s: ", l->peer->id, self, host, self);
+  }
+  buf_printf(&text, "%s%c", why, '\0');
+  peers_back_off(l->peer, text.data);
+  buf_free(&text);
+}
+
 /* The dialled member has rejected this node. If this node was removed, the answer has the member list. (Earlier versions send it with every
  * rejection.) */
 static enum handshake take_refusal(struct link *l, const struct hello *h)
@@ -215,7 +248,10 @@ static enum handshake take_refusal(struct link *l, const struct hello *h)
   /* A copy of the member's folder may have a newer list than the member itself. It does not count while the member is connected. */
   bool counts = h->version > 0 && strcmp(h->from, l->peer->id) == 0 && strcmp(h->to, p->config.identity->self.from) == 0 &&
                 identity_reject_reason(p->config.identity, h) == NULL && !peers_is_connected(p, h->from, h->start);
-  peers_back_off(l->peer, h->reject_reason);
+  back_off_refused(l, false, h->reject_reason);
+  if (p->config.refused != NULL && strcmp(h->reject_reason, NO_MEMBER) != 0 && strstr(h->reject_reason, WRONG_ADDRESS) == NULL) {
+    p->config.refused(p->config.arg);
+  }
   if (counts) {
     p->config.members(p->config.arg, h, identity_has_met(p->config.identity, h));
   }
@@ -232,7 +268,7 @@ static enum handshake finish_dial(struct link *l, const struct hello *h)
   }
   enum handshake result = strcmp(h->from, peer->id) != 0 ? HANDSHAKE_REFUSED : admit(l, h, &why);
   if (result == HANDSHAKE_REFUSED) {
-    peers_back_off(peer, why);
+    back_off_refused(l, true, why);
   }
   if (result != HANDSHAKE_DONE) {
     return result;
@@ -240,9 +276,11 @@ static enum handshake finish_dial(struct link *l, const struct hello *h)
   peer->state = PEER_CONNECTED;
   peer->wait_ms = 0;
   buf_clear(&peer->why);
+  buf_clear(&peer->fallback_why);
   buf_append_slice(stream_out(&l->stream), buf_slice(&peer->early));
   buf_free(&peer->early);
-  host_log_printf(l->peers->config.log, LOG_INFO, "connected to %s at %s:%s", peer->id, peer->address.host, peer->address.port);
+  host_log_printf(l->peers->config.log, LOG_INFO, "connected to %s at %s:%s", peer->id, peers_address(peer)->host,
+                  peers_address(peer)->port);
   return HANDSHAKE_DONE;
 }
 
@@ -292,6 +330,24 @@ static enum handshake take_line(struct link *l, struct slice line)
   return result;
 }
 
+/* What to do about a connection that begins with this byte, and not with the preface. */
+static const char *explain_protocol(const struct link *l, char first)
+{
+  switch (first) {
+  case 21: /* TLS records: alert and handshake */
+  case 22:
+    return "it uses TLS, and this member does not: give --tls-cert, --tls-key and --tls-ca to all members, or to none";
+  case '{':
+    return l->dialled ? "that is a port for clients (--client): the member list needs the port for members"
+                      : "a client has come to the port for members: call, cluster and --join need the --client port";
+  case 'v':
+    return "it speaks another version of the members' protocol: upgrade the older member";
+  default:
+    return l->dialled ? "what listens there is no port for members: check the address"
+                      : "it is not a member: this port is for members only, and HTTP needs the --http port";
+  }
+}
+
 size_t peers_read(void *link, struct slice bytes)
 {
   struct link *l = link;
@@ -301,7 +357,7 @@ size_t peers_read(void *link, struct slice bytes)
   if (!l->prefaced) {
     size_t len = sizeof FRAME_PREFACE - 1;
     if (memcmp(bytes.ptr, FRAME_PREFACE, bytes.len < len ? bytes.len : len) != 0) {
-      peers_fail(l, "it speaks another protocol, or another version of this one");
+      peers_fail(l, explain_protocol(l, bytes.ptr[0]));
       return 0;
     }
     if (bytes.len < len || !take_preface(l)) {

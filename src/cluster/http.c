@@ -71,6 +71,8 @@ static const struct page {
 } pages[] = {
     {"/status", "{\"type\":\"vortex.cluster.status\"}", NULL},
     {"/health", "{\"type\":\"vortex.cluster.health\"}", NULL},
+    {"/readyz", "{\"type\":\"vortex.cluster.health\"}", NULL},
+    {"/livez", NULL, NULL}, /* without the node: its script may wait for a majority in on_init */
     {"/metrics", "{\"type\":\"vortex.cluster.metrics\"}", "text"},
 };
 
@@ -284,7 +286,7 @@ static const char *reject_reason(const struct http *h, struct MHD_Connection *co
   }
   if (!is_rpc && *page == NULL) {
     *status = 404;
-    return "there are /rpc, /status, /health and /metrics";
+    return "there are /rpc, /status, /health, /readyz, /livez and /metrics";
   }
   if (strcmp(method, is_rpc ? "POST" : "GET") != 0) {
     *status = 405;
@@ -302,6 +304,9 @@ static enum MHD_Result ask(struct exchange *e)
 {
   struct http *h = e->http;
   bool is_page = e->page != NULL; /* its request is fixed: no client can choose it */
+  if (is_page && e->page->request == NULL) {
+    return answer(h, e->connection, 200, SLICE("{\"type\":\"alive\"}\n"), "application/json");
+  }
   struct slice body = is_page ? slice_of(e->page->request, strlen(e->page->request)) : buf_slice(&e->body);
   struct json_envelope envelope;
   struct json_error error;

@@ -3,7 +3,9 @@
  *   POST /rpc      a request's body as application/json; the response is the reply's body, with a status that matches its error code.
  *                  Cluster commands (vortex.cluster.*) are refused
  *   GET  /status   state of this member (JSON)
- *   GET  /health   200 if every Raft group here has a known leader and an undamaged log, else 503
+ *   GET  /health   200 if this member can serve a linearizable read of each of its Raft groups, else 503
+ *   GET  /readyz   the same
+ *   GET  /livez    200 as long as the event loop runs
  *   GET  /metrics  for Prometheus
  *
  * For programs, not for web pages: the Host header must name this server, which prevents DNS rebinding, and no other origin is ever allowed

@@ -113,8 +113,8 @@ static int open_folder(struct identity *id, struct buf *why)
   }
   id->lock = openat(id->dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
   if (id->lock < 0 || flock(id->lock, LOCK_EX | LOCK_NB) != 0) {
-    bool taken = id->lock >= 0 && errno == EWOULDBLOCK;
-    buf_printf(why, taken ? "%s is in use by another process" : "%s/" LOCK_NAME ": %s", id->folder.data, strerror(errno));
+    id->is_taken = id->lock >= 0 && errno == EWOULDBLOCK;
+    buf_printf(why, id->is_taken ? "%s is in use by another process" : "%s/" LOCK_NAME ": %s", id->folder.data, strerror(errno));
     return -1;
   }
   return 0;
@@ -224,8 +224,12 @@ const char *identity_reject_reason(struct identity *id, const struct hello *othe
     return id->known_peers.len < MET_MAX ? NULL : "too many members have been met";
   }
   if (other->folder != m->folder) {
-    return "its data folder is not the one it used in this cluster, so votes and entries may be lost. Remove this member and add one "
-           "with a new id";
+    buf_clear(&id->why);
+    buf_printf(&id->why,
+               "its data folder is not the one it used in this cluster, so votes and entries may be lost. Remove %s and add a member with "
+               "a new id%c",
+               other->from, '\0');
+    return id->why.data;
   }
   if (other->incarnation < m->incarnation || (other->incarnation > m->incarnation && is_rolled_back(other, m))) {
     return refuse_copy(id, other, "its data folder is an old copy: it has been in the cluster with a newer one");

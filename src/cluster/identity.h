@@ -24,6 +24,7 @@ struct identity {
   struct buf folder; /* path, terminated */
   int dir;           /* descriptor of the folder */
   int lock;
+  bool is_taken;           /* identity_open() has failed since another process has the folder */
   struct dict known_peers; /* member's id -> struct identity_peer. Owned. */
   struct buf why;          /* reason of the last rejection */
 };

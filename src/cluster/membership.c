@@ -75,16 +75,33 @@ void membership_set_founders(struct membership *r)
   }
 }
 
-static bool is_same_address(const struct address *a, const struct address *b)
+bool membership_check_addresses(const struct membership *r, struct buf *why)
 {
-  return strcmp(a->host, b->host) == 0 && strcmp(a->port, b->port) == 0;
+  for (size_t i = 0; i < r->count; i++) {
+    const struct membership_member *m = &r->members[i];
+    if (address_is_wildcard(&m->address)) {
+      buf_printf(why, "no other machine can reach %s at ", m->id);
+      address_write(&m->address, why);
+      buf_append_str(why, ": give the address of its machine. To listen on all interfaces, add --listen");
+      return false;
+    }
+    for (size_t k = 0; k < i; k++) {
+      if (address_equal(&m->address, &r->members[k].address)) {
+        buf_printf(why, "%s and %s have the same address, ", r->members[k].id, m->id);
+        address_write(&m->address, why);
+        buf_append_str(why, ": each member needs its own");
+        return false;
+      }
+    }
+  }
+  return true;
 }
 
 bool membership_moves(const struct membership *before, const struct membership *now, const char *id)
 {
   const struct membership_member *old = find(before, id);
   const struct membership_member *new = find(now, id);
-  return old != NULL && new != NULL && !is_same_address(&old->address, &new->address);
+  return old != NULL && new != NULL && !address_equal(&old->address, &new->address);
 }
 
 static void write_difference(struct buf *out, const struct membership_member *m, const char *text)
@@ -101,7 +118,7 @@ void membership_compare(const struct membership *known, const struct membership 
     const struct membership_member *old = find(known, m->id);
     if (old == NULL && all) {
       write_difference(out, m, " (not known)");
-    } else if (old != NULL && !is_same_address(&old->address, &m->address)) {
+    } else if (old != NULL && !address_equal(&old->address, &m->address)) {
       write_difference(out, m, " (known at ");
       address_write(&old->address, out);
       buf_append_char(out, ')');

@@ -54,6 +54,9 @@ void membership_set_founders(struct membership *r);
 /* Appends the members whose address differs: "n2=b:2 (known at a:1)", separated by commas. `all`: also those that are in one list only. */
 void membership_compare(const struct membership *known, const struct membership *given, bool all, struct buf *out);
 
+/* False: a member cannot be reached at its address, which is a wildcard or another member's. Appends the reason. */
+bool membership_check_addresses(const struct membership *r, struct buf *why);
+
 /* Whether a member's address differs between the two lists. */
 bool membership_moves(const struct membership *before, const struct membership *now, const char *id);
 

@@ -36,11 +36,17 @@ static void close_link(struct link *l)
 void peers_back_off(struct peer *peer, const char *why)
 {
   struct peers *p = peer->peers;
-  if (peer->why.len != strlen(why) || memcmp(peer->why.data, why, peer->why.len) != 0) {
-    buf_clear(&peer->why);
-    buf_append_str(&peer->why, why);
-    host_log_printf(p->config.log, LOG_WARN, "no connection to %s at %s:%s: %s", peer->id, peer->address.host, peer->address.port, why);
+  const struct address *tried = peers_address(peer);
+  struct buf *last = peer->at_fallback ? &peer->fallback_why : &peer->why;
+  if (!slice_equal(buf_slice(last), slice_of(why, strlen(why)))) {
+    buf_clear(last);
+    buf_append_str(last, why);
+    host_log_printf(p->config.log, LOG_WARN, "no connection to %s at %s:%s: %s", peer->id, tried->host, tried->port, why);
   }
+  if (peer->state != PEER_CONNECTED) { /* an address that has just worked gets another try */
+    peer->at_fallback = !peer->at_fallback && peer->fallback.port[0] != '\0' && !address_equal(&peer->fallback, &peer->address);
+  }
+  peer->tries += !peer->at_fallback;
   if (peer->link != NULL) {
     close_link(peer->link);
   }
@@ -50,19 +56,29 @@ void peers_back_off(struct peer *peer, const char *why)
   peer->wait_ms = peer->wait_ms > PEERS_RETRY_MAX_MS ? PEERS_RETRY_MAX_MS : peer->wait_ms;
   /* Half of the delay is random: the members do not all dial a restarted one at the same time. */
   peer->retry_at_ms = peers_now_ms(p) + peer->wait_ms / 2 + p->config.random(p->config.arg) % (peer->wait_ms / 2 + 1);
+  if (peer->at_fallback) { /* one delay for both addresses */
+    peer->retry_at_ms = peers_now_ms(p) + PEERS_RETRY_FIRST_MS;
+  }
   peers_arm(p);
 }
 
 static void link_opened(void *self)
 {
   struct link *l = self;
+  l->opened = true;
   buf_append_str(stream_out(&l->stream), FRAME_PREFACE);
 }
 
 static void link_ended(void *self, const char *why)
 {
   struct link *l = self;
-  if (l->peer != NULL) {
+  bool is_explained = l->stream.tls != NULL && why == tls_link_why(l->stream.tls);
+  if (l->peer != NULL && l->opened && !is_explained) {
+    peers_back_off(l->peer,
+                   l->prefaced
+                       ? "the connection was lost: see whether that member runs, and what its log says"
+                       : "it closed the connection without a hello: see its log. All members need TLS from the same authority, or none");
+  } else if (l->peer != NULL) {
     peers_back_off(l->peer, why);
   } else if (l->stream.tls != NULL && !l->greeted) {
     peers_refuse(l, "", why); /* perhaps its certificate is not accepted here */
@@ -109,6 +125,9 @@ static void on_dialled(void *arg, int fd, const char *why)
     peers_back_off(peer, "the loop takes no more sockets");
     return;
   }
+  if (peer->at_fallback) { /* it may be stale, and must not hold up the next try of the saved address for long */
+    l->deadline_ms = peers_now_ms(p) + PEERS_RETRY_MAX_MS;
+  }
   l->peer = peer;
   peer->link = l;
   peer->state = PEER_HANDSHAKE;
@@ -117,12 +136,12 @@ static void on_dialled(void *arg, int fd, const char *why)
 
 static void dial(struct peer *peer)
 {
-  if (peer->peers->config.local_only && !address_is_local(&peer->address)) {
+  if (peer->peers->config.local_only && !address_is_local(peers_address(peer))) {
     peers_back_off(peer, "it is on another machine, and there is no TLS (--tls-cert, --tls-key, --tls-ca; or --insecure)");
     return;
   }
   peer->state = PEER_RESOLVING;
-  struct dial *d = dial_start(peer->peers->config.hub->loop, &peer->address, peer->tries++, on_dialled, peer);
+  struct dial *d = dial_start(peer->peers->config.hub->loop, peers_address(peer), peer->tries, on_dialled, peer);
   if (d != NULL) {
     peer->dial = d;
   }
@@ -238,7 +257,7 @@ void peers_set(struct peers *p, const char *id, const struct address *address)
 {
   struct slice name = slice_of(id, strlen(id));
   struct peer *peer = dict_get(&p->by_id, name);
-  if (peer != NULL && strcmp(peer->address.host, address->host) == 0 && strcmp(peer->address.port, address->port) == 0) {
+  if (peer != NULL && address_equal(&peer->address, address)) {
     return;
   }
   if (peer == NULL) {
@@ -251,11 +270,20 @@ void peers_set(struct peers *p, const char *id, const struct address *address)
   }
   peers_close_inbound(p, id, NULL); /* the member learns its new address when it connects again */
   peer->address = *address;
+  peer->at_fallback = false;
   forget_dial(peer);
   peer->state = PEER_BACKOFF;
   peer->wait_ms = 0;
   peer->retry_at_ms = peers_now_ms(p);
   peers_arm(p);
+}
+
+void peers_set_fallback(struct peers *p, const char *id, const struct address *address)
+{
+  struct peer *peer = dict_get(&p->by_id, slice_of(id, strlen(id)));
+  if (peer != NULL && !address_equal(&peer->address, address)) {
+    peer->fallback = *address;
+  }
 }
 
 void peers_set_membership(struct peers *p, const struct membership *members)
@@ -270,6 +298,7 @@ static void free_peer(struct peer *peer)
   forget_dial(peer);
   buf_free(&peer->early);
   buf_free(&peer->why);
+  buf_free(&peer->fallback_why);
   free(peer);
 }
 
@@ -310,6 +339,11 @@ void peers_status(const struct peers *p, struct buf *out)
     json_add_key(out, peer->id);
     buf_printf(out, "{\"address\":\"%s:%s\"", peer->address.host, peer->address.port);
     json_add_bool(out, "connected", up);
+    if (up && peer->at_fallback) {
+      buf_append_str(out, ",\"found_at\":\"");
+      address_write(&peer->fallback, out);
+      buf_append_char(out, '"');
+    }
     json_add_integer(out, "queued", up ? stream_pending(&peer->link->stream) : peer->early.len);
     json_add_integer(out, "dropped", peer->dropped);
     json_add_string(out, "why", buf_slice(&peer->why));

@@ -44,6 +44,12 @@ struct peers_config {
    * returns. */
   void (*members)(void *arg, const struct hello *h, bool met);
 
+  /* A process of this cluster's name that is not on our list has called this node, from the IP address `host`. May be NULL. */
+  void (*stranger)(void *arg, const struct hello *h, const char *host);
+
+  /* A member refuses this node, for another reason than not knowing it yet. May be NULL. */
+  void (*refused)(void *arg);
+
   /* A line from the member `from`, without its newline (the byte after it is readable). Borrowed. */
   void (*line)(void *arg, const char *from, struct slice line);
   void *arg;
@@ -55,6 +61,9 @@ struct peers *peers_new(const struct peers_config *config, int fd);
 /* Adds a member, and connects to it; or changes its address. */
 void peers_set(struct peers *p, const char *id, const struct address *address);
 
+/* Gives a known member a second address, which is tried whenever the first one fails. */
+void peers_set_fallback(struct peers *p, const char *id, const struct address *address);
+
 /* Sets the member list that hellos carry. Copies it. */
 void peers_set_membership(struct peers *p, const struct membership *members);
 
@@ -64,7 +73,8 @@ void peers_remove(struct peers *p, const char *id);
 /* Sends a line, newline included. False: `id` is not a known member. */
 bool peers_send(struct peers *p, struct slice id, struct slice line);
 
-/* Appends a JSON object for status: {"n2":{"address":"…","connected":true,"queued":0,"dropped":0,"why":"…"},…}. */
+/* Appends a JSON object for status: {"n2":{"address":"…","connected":true,"queued":0,"dropped":0,"why":"…"},…}. A member that is
+ * connected at its second address has that as "found_at". */
 void peers_status(const struct peers *p, struct buf *out);
 
 /* Whether a process is connected as this member, other than its start `but` (0 = any). A process that has ended does not count, even if the

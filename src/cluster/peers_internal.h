@@ -23,6 +23,7 @@ struct link {
   struct peer *peer;    /* NULL = accepted, or the peer was removed */
   struct stream stream; /* `closing`: the link waits only to be freed */
   bool dialled;
+  bool opened;                   /* dialled: TCP has connected */
   bool prefaced;                 /* the other end's preface has arrived */
   bool greeted;                  /* its hello has been accepted */
   bool waits;                    /* its hello is checked again at deadline_ms */
@@ -37,6 +38,8 @@ struct peer {
   struct peers *peers;
   char id[HELLO_TEXT_MAX + 1];
   struct address address;
+  struct address fallback; /* no port = none */
+  bool at_fallback;        /* the current attempt or connection uses it */
   enum peer_state state;
   struct link *link; /* NULL in PEER_BACKOFF and PEER_RESOLVING */
   struct dial *dial; /* in PEER_RESOLVING */
@@ -46,6 +49,7 @@ struct peer {
   uint64_t wait_ms;
   uint64_t dropped;
   struct buf why; /* why there is no connection, as last logged */
+  struct buf fallback_why;
 };
 
 struct peers {
@@ -67,6 +71,11 @@ struct peers {
 static inline uint64_t peers_now_ms(const struct peers *p)
 {
   return uv_now(p->config.hub->loop);
+}
+
+static inline const struct address *peers_address(const struct peer *peer)
+{
+  return peer->at_fallback ? &peer->fallback : &peer->address;
 }
 
 /* ---- peers.c ---- */

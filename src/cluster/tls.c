@@ -125,6 +125,43 @@ static const char *reason(const struct tls *t)
   return text != NULL ? text : "the connection broke off";
 }
 
+/* What an operator can do about a failed connection; NULL = nothing is known. `verified`: our verdict on the other end's certificate. */
+static const char *advice(const struct tls *t, long verified, bool is_open)
+{
+  switch (verified) {
+  case X509_V_OK:
+    break;
+  case X509_V_ERR_CERT_HAS_EXPIRED:
+  case X509_V_ERR_CERT_NOT_YET_VALID:
+    return "its certificate, or the authority's, is not valid today: renew it, or correct this machine's clock";
+  case X509_V_ERR_INVALID_PURPOSE:
+    return "its certificate is not for this use: a member's needs serverAuth and clientAuth";
+  default:
+    return "no authority in our --tls-ca vouches for its certificate: use the same authority on both sides";
+  }
+  switch (ERR_GET_REASON(t->ERR_peek_last_error())) {
+  case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+  case SSL_R_TLSV1_ALERT_DECRYPT_ERROR: /* another authority of the same name */
+    return "it refuses our certificate, which no authority in its --tls-ca has signed: use the same authority on both sides";
+  case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+  case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+    return "it refuses our certificate: check its dates, and the other machine's clock";
+  case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+    return "it refuses our certificate for this use: a member's needs serverAuth and clientAuth, a client's clientAuth";
+  case SSL_R_WRONG_VERSION_NUMBER:
+  case SSL_R_PACKET_LENGTH_TOO_LONG:
+  case SSL_R_HTTP_REQUEST:
+    return "it does not use TLS: check the port, and give --tls-cert, --tls-key and --tls-ca on both sides or on neither";
+  case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+    return "it shows no certificate: give it one that an authority in our --tls-ca has signed";
+  case SSL_R_UNEXPECTED_EOF_WHILE_READING:
+    return is_open ? "the connection was lost: see whether the other side runs, and what its log says"
+                   : "it closed the connection in the handshake: see its log, and whether it has --tls-cert";
+  default:
+    return NULL;
+  }
+}
+
 /* Refuses a key with a password: a server has nobody to ask. */
 static int no_password(char *buf, int size, int writing, void *arg)
 {
@@ -139,6 +176,7 @@ static bool read_files(struct tls *t, const struct tls_files *files, struct buf 
 {
   const char *const paths[] = {files->cert, files->key, files->ca};
   const char *wrong = NULL;
+  const char *expected = NULL;
   for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
     if (access(paths[i], R_OK) != 0) { /* OpenSSL does not report the errno */
       buf_printf(why, "%s: %s", paths[i], strerror(errno));
@@ -149,13 +187,17 @@ static bool read_files(struct tls *t, const struct tls_files *files, struct buf 
   t->SSL_CTX_set_default_passwd_cb(t->context, no_password);
   if (t->SSL_CTX_use_certificate_chain_file(t->context, files->cert) != 1) {
     wrong = files->cert;
+    expected = "--tls-cert needs a certificate in PEM form, with a line BEGIN CERTIFICATE";
   } else if (t->SSL_CTX_use_PrivateKey_file(t->context, files->key, SSL_FILETYPE_PEM) != 1) { /* and matches it */
     wrong = files->key;
+    expected = "--tls-key needs the private key of --tls-cert, in PEM form and without a password";
   } else if (t->SSL_CTX_load_verify_locations(t->context, files->ca, NULL) != 1) {
     wrong = files->ca;
+    expected = "--tls-ca needs the authority's certificate in PEM form, with a line BEGIN CERTIFICATE";
   }
   if (wrong != NULL) {
-    buf_printf(why, "%s: %s", wrong, reason(t));
+    bool is_vague = ERR_GET_REASON(t->ERR_peek_last_error()) == ERR_R_PEM_LIB;
+    buf_printf(why, "%s: %s. %s", wrong, is_vague ? "cannot be read" : reason(t), expected);
   }
   return wrong == NULL;
 }
@@ -250,8 +292,12 @@ static ssize_t result_of(struct tls_link *l, int n, int opposite, bool *crossed)
     return -1;
   }
   long verified = t->SSL_get_verify_result(l->ssl);
-  snprintf(l->why, sizeof l->why, "TLS: %s%s%s", reason(t), verified != X509_V_OK ? ": " : "",
-           verified != X509_V_OK ? t->X509_verify_cert_error_string(verified) : "");
+  const char *todo = advice(t, verified, tls_link_is_open(l));
+  if (verified != X509_V_OK) {
+    snprintf(l->why, sizeof l->why, "TLS: %s (%s: %s)", todo, reason(t), t->X509_verify_cert_error_string(verified));
+  } else {
+    snprintf(l->why, sizeof l->why, "TLS: %s", todo != NULL ? todo : reason(t));
+  }
   errno = EPROTO;
   return -1;
 }
@@ -329,17 +375,29 @@ static bool has_common_name(const struct tls *t, const X509 *cert, const char *i
   return false;
 }
 
-bool tls_link_names(struct tls_link *l, const char *id)
+void tls_link_subject(const struct tls_link *l, struct buf *out)
 {
   const struct tls *t = l->tls;
   char subject[256] = "";
   X509 *cert = t->SSL_get1_peer_certificate(l->ssl);
+  if (cert != NULL) {
+    t->X509_NAME_oneline(t->X509_get_subject_name(cert), subject, sizeof subject);
+    t->X509_free(cert);
+  }
+  buf_append_str(out, subject);
+}
+
+bool tls_link_names(struct tls_link *l, const char *id)
+{
+  const struct tls *t = l->tls;
+  X509 *cert = t->SSL_get1_peer_certificate(l->ssl);
   bool named = cert != NULL && (has_dns_name(t, cert, id) || has_common_name(t, cert, id));
   if (!named) {
-    if (cert != NULL) {
-      t->X509_NAME_oneline(t->X509_get_subject_name(cert), subject, sizeof subject);
-    }
-    snprintf(l->why, sizeof l->why, "its certificate (%s) does not name %s", subject, id);
+    struct buf subject = {0};
+    tls_link_subject(l, &subject);
+    buf_append_char(&subject, '\0');
+    snprintf(l->why, sizeof l->why, "its certificate (%s) does not name %s", subject.data, id);
+    buf_free(&subject);
   }
   if (cert != NULL) {
     t->X509_free(cert);

@@ -65,6 +65,15 @@ function TestTransfer:test_who_leads_nothing_says_who_does()
   end, 30, "a transfer to n2")
 end
 
+function TestTransfer:test_any_member_can_be_asked()
+  local c = members.start { source = SHARD }
+  process.poll_until(function() -- elections may come between
+    lead(c, "n1", "vortex.cluster", "shard")
+    return command("transfer", at(c.n3), "n2") == 0 -- n3 leads nothing, and has no part in shard
+      and group_of(c.n2, "shard").leader == "n2" and group_of(c.n2, "vortex.cluster").leader == "n2"
+  end, 30, "a transfer through n3")
+end
+
 function TestTransfer:test_a_group_that_stays_is_named()
   local c = members.start { source = SHARD }
   process.poll_until(function()
@@ -89,6 +98,9 @@ function TestLeaving:test_a_member_stays_as_long_as_a_group_needs_its_vote()
     local said = c.n1.process.stderr_text .. c.n2.process.stderr_text .. c.n3.process.stderr_text
     return said:find("n2 cannot leave yet: the script sets the members of raft shard", 1, true)
   end, 30, "what keeps n2")
+  local code, said = command("remove", at(c.n3), "n2")
+  lu.assertEquals(code, 0)
+  lu.assertStrContains(said, "Next, the script has to remove it from raft shard")
   local _, text = command("status", at(c.n3))
   lu.assertStrMatches(text, ".*\n  n2 [^\n]*, leaving\n.*")
   lu.assertStrContains(text, "group shard: n3 has no part in it")
@@ -96,6 +108,45 @@ function TestLeaving:test_a_member_stays_as_long_as_a_group_needs_its_vote()
   lu.assertEquals(c.n1:call({ type = "move", to = { "n1" } }).type, "move_ok")
   lu.assertEquals(c.n2.process:wait(30), 0)
   lu.assertEquals(c.n1:call({ type = "set", x = 3 }).type, "set_ok")
+end
+
+local TestProgress = suite.case "TestProgress"
+
+local function succeeds(...)
+  local status, text = command(...)
+  lu.assertEquals(status, 0, text)
+  return text
+end
+
+function TestProgress:test_add_and_remove_wait_and_name_the_next_step()
+  local c = members.start { count = 1, source = 'require("vortex").raft { apply = function() end }' }
+  local n2 = members.join(c, "n2", nil, function(m)
+    lu.assertStrContains(succeeds("add", at(c.n1), "n2=" .. m.address), "Next, start it: vortex-lua serve --id n2 --join")
+    lu.assertEquals(c.n1:call({ type = "vortex.cluster.status" }).members.n2, m.address)
+  end)
+  c.n1.process:expect_stderr "connected to n2"
+  lu.assertStrContains(succeeds("add", at(c.n1), "n2=" .. n2.address), "n2 votes. The cluster has 2 members, and survives no more")
+  lu.assertItemsEquals(group_of(c.n1, "main").voters, { "n1", "n2" })
+  lu.assertEquals(succeeds("add", "--no-wait", at(c.n1), "n3=127.0.0.1:" .. members.free_ports(1)[1]), "")
+  lu.assertStrContains(succeeds("remove", at(c.n1), "n3"), "n3 is removed")
+  lu.assertNil(c.n1:call({ type = "vortex.cluster.status" }).members.n3)
+  succeeds("backup", at(c.n1), c.n1.data .. ".backup")
+  lu.assertStrContains(succeeds("remove", at(c.n1), "n1"), "n1 is removed") -- the asked member itself
+  for _, what in ipairs { "to add n2 at ", "to enter as n2", "to remove n3", "for a backup" } do
+    c.n1.process:expect_stderr("127%.0%.0%.1:%d+ asks " .. what, nil, true)
+  end
+  n2.process:expect_stderr "member list: n1 is removed"
+end
+
+function TestProgress:test_a_removal_that_is_stuck_says_where()
+  local c = members.start { source = SHARD, start = false } -- without n2, shard never has a leader
+  c.n1:start()
+  c.n3:start()
+  c.n3:call { type = "vortex.cluster.remove", id = "n2" }
+  local status, text = command("remove", at(c.n3), "n2", "--timeout", "0.1")
+  lu.assertEquals(status, 1)
+  suite.assert_words(text, "shard (no leader answers)", "not done in time")
+  lu.assertEquals(succeeds("--no-wait", "remove", at(c.n3), "n2"), "")
 end
 
 local TestSnapshot = suite.case "TestSnapshot"
@@ -109,7 +160,9 @@ function TestSnapshot:test_a_member_takes_one_of_each_group_when_asked()
     lu.assertTrue(status.snapshot.index > 0, name)
   end
   local before = group_of(c.n1, "shard").snapshot.index
-  lu.assertEquals({ command("snapshot", at(c.n1)) }, { 0, "" }) -- nothing is new in this one
+  local code, text = command("snapshot", at(c.n1))
+  lu.assertEquals(code, 0)
+  lu.assertStrContains(text, "raft shard: no snapshot taken: nothing was applied here since the last one")
   lu.assertEquals(group_of(c.n1, "shard").snapshot.index, before)
   c.n1:kill()
   c.n1:restart()

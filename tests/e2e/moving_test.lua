@@ -66,6 +66,38 @@ function TestMoving:test_a_member_that_runs_gets_another_address()
   move(c)
 end
 
+-- As in a container network that is made anew: n1 and n2 have exchanged their addresses, and that of n3 is new.
+function TestMoving:test_all_return_at_other_addresses()
+  local c = members.start { script = LIN_KV }
+  c.n1:call { type = "write", key = 1, value = 1 }
+  local new = { n1 = c.n2.address, n2 = c.n1.address, n3 = "127.0.0.1:" .. members.free_ports(1)[1] }
+  for _, id in ipairs(c.ids) do
+    c[id]:kill()
+    option(c[id], "--cluster", ("n1=%s,n2=%s,n3=%s"):format(new.n1, new.n2, new.n3))
+    option(c[id], "--address", new[id])
+  end
+  for _, id in ipairs(c.ids) do
+    c[id]:restart()
+  end
+  lu.assertEquals(c.n3:call({ type = "read", key = 1 }).value, 1)
+  c.n3.process:expect_stderr("connected to n1 at " .. new.n1)
+  lu.assertStrContains(c.n3:call({ type = "vortex.cluster.describe" }).text, "connected at " .. new.n1)
+  for _, id in ipairs(c.ids) do
+    lu.assertEquals(c.n3:call({ type = "vortex.cluster.add", id = id, address = new[id] }).type, "vortex.cluster.add_ok")
+  end
+end
+
+function TestMoving:test_the_saved_address_is_not_this_machines_any_more()
+  local c = members.start { count = 1, script = LIN_KV, options = { "--insecure" }, start = false }
+  c.n1:set("--cluster", "n1=192.0.2.1:7000") -- for documentation only (RFC 5737); a member does not call itself
+  c.n1:set("--listen", c.n1.address)
+  c.n1:start()
+  c.n1:kill()
+  c.n1:set("--cluster", "n1=" .. c.n1.address)
+  c.n1:set("--listen", nil)
+  c.n1:start():expect_stderr("listens for members at " .. c.n1.address)
+end
+
 -- Starts a member again, and returns its warnings about its options.
 local function warnings(member)
   member:kill()

@@ -84,10 +84,25 @@ function TestUpgrade:test_members_come_and_go_meanwhile()
   local n4 = members.join(c, "n4") -- of this version
   await_connections(c)
   assert_works(c, 1)
-  lu.assertEquals(c.n2:call({ type = "vortex.cluster.remove", id = "n4" }).type, "vortex.cluster.remove_ok")
+  local status, text = members.command("cluster", "remove", c.n2:at() .. "," .. c.n3:at(), "n4") -- this command, released members
+  lu.assertEquals(status, 0, text)
+  lu.assertStrContains(text, "reports no progress")
   lu.assertEquals(n4.process:wait(30), 0)
-  lu.assertEquals(c.n1:call({ type = "vortex.cluster.remove", id = "n3" }).type, "vortex.cluster.remove_ok")
+  status, text = members.command("cluster", "remove", c.n1:at(), "n3")
+  lu.assertEquals(status, 0, text)
+  lu.assertStrContains(text, "n3 is removed")
   lu.assertEquals(c.n3.process:wait(30), 0)
   c.ids = { "n1", "n2" }
+  assert_works(c, 2)
+end
+
+function TestUpgrade:test_each_version_joins_the_other()
+  local c = members.start { count = 1, script = LIN_KV, program = released_program() }
+  members.join(c, "n2")
+  assert_works(c, 1)
+  members.join(c, "n3", nil, function(m)
+    m.program = released_program()
+    m:set("--join", c.n2:at())
+  end)
   assert_works(c, 2)
 end

@@ -14,8 +14,10 @@ local function connection(known, id)
     return "this one"
   elseif not peer then
     return "not known yet"
+  elseif peer.found_at then
+    return "connected at " .. peer.found_at
   end
-  return peer.connected and "connected" or "no connection: " .. peer.why
+  return peer.connected and "connected" or peer.why == "" and "connecting" or "no connection: " .. peer.why
 end
 
 local function add_members(lines, known)

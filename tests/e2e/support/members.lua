@@ -128,6 +128,31 @@ function Member:start()
   return self.process
 end
 
+--- Sets an option on its command line, or removes it if `value` is nil.
+function Member:set(name, value)
+  for i, word in ipairs(self.args) do
+    if word == name then
+      table.remove(self.args, i)
+      table.remove(self.args, i)
+    end
+  end
+  if value then
+    table.insert(self.args, 2, name)
+    table.insert(self.args, 3, value)
+  end
+end
+
+--- Where it listens for clients.
+function Member:at()
+  return ("%s:%d"):format(self.host, self.client_port)
+end
+
+--- Runs `vortex-lua …` to its end. Returns the exit status, and stdout followed by stderr.
+function M.command(...)
+  local p = process.run({ file = maelstrom.binary, args = { ... } }, nil, 90)
+  return p.exit_code, table.concat(p.lines, "\n") .. p.stderr_text
+end
+
 function Member:kill()
   self.process:kill "sigkill"
   self.process:wait()
@@ -199,6 +224,9 @@ local function set_args(c, m, entry)
   end
   if m.within then
     m.args[#m.args + 1] = "--insecure"
+  end
+  if #c.ids == 1 and not m.program then
+    table.move({ "--lone-wait", "0" }, 1, 2, #m.args + 1, m.args)
   end
   for _, option in ipairs(c.options) do
     m.args[#m.args + 1] = option

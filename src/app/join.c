@@ -1,0 +1,78 @@
+/* Joins a cluster, and leaves it again if the start fails. A member needs the cluster's reply before it can open its folder, listen and
+ * load the script, and each of these may fail. */
+#include "app/join.h"
+
+#include <unistd.h>
+
+#include "app/call_command.h"
+#include "app/cluster_command.h"
+#include "lab/run/print.h"
+#include "json/iter.h"
+
+#define TRIES 3 /* of a request whose outcome is unknown; repeating it does no harm */
+
+static bool has_field(const struct buf *reply, struct slice key, struct slice json)
+{
+  return slice_equal(json_member(buf_slice(reply), key), json);
+}
+
+/* `type`: "enter" for a member that was added before, or "join" to be added now. */
+static bool ask(const struct join *j, const struct tls_files *tls, const char *type, const char *fields, struct buf *reply)
+{
+  struct buf request = {0};
+  buf_printf(&request, "{\"type\":\"vortex.cluster.%s\",%s}%c", type, fields, '\0');
+  buf_clear(reply);
+  bool good = app_request(j->members, tls, request.data, reply);
+  buf_free(&request);
+  return good;
+}
+
+bool join_cluster(struct join *j, struct cluster_config *config, const struct address *address, bool has_folder)
+{
+  struct buf fields = {0};
+  struct buf reply = {0};
+  buf_printf(&fields, "\"id\":\"%s\",\"has_folder\":%s,\"address\":\"", config->node, has_folder ? "true" : "false");
+  address_write(address, &fields);
+  buf_printf(&fields, "\"%c", '\0');
+  bool good = ask(j, &config->tls, "enter", fields.data, &reply);
+  bool is_unlisted = has_field(&reply, SLICE("text"), SLICE("\"no member of this id and address has been added\""));
+  bool is_unknown = false;
+  for (int i = 0; is_unlisted && i < TRIES; i++) {
+    good = j->has_added = ask(j, &config->tls, "join", fields.data, &reply);
+    if (!has_field(&reply, SLICE("code"), SLICE("0"))) {
+      break;
+    }
+    is_unknown = true;
+  }
+  good = good && membership_read(&config->membership, buf_slice(&reply));
+  if (good) {
+    json_value_string(json_member(buf_slice(&reply), SLICE("cluster")), &j->cluster);
+    buf_append_char(&j->cluster, '\0');
+    config->cluster = j->cluster.data;
+    config->must_stay = &j->must_stay;
+  } else {
+    lab_print(stderr, "vortex-lua: --join: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
+    if (is_unknown || (is_unlisted && has_field(&reply, SLICE("code"), SLICE("11")))) {
+      lab_print(stderr, "vortex-lua: %s may be on the member list: start it again, or see vortex-lua cluster status", config->node);
+    } else if (is_unlisted && has_field(&reply, SLICE("code"), SLICE("12"))) {
+      lab_print(stderr, "vortex-lua: from another machine, it has to be added on one of the cluster's first: vortex-lua cluster add");
+    }
+  }
+  buf_free(&fields);
+  buf_free(&reply);
+  return good;
+}
+
+void join_undo(const struct join *j, const struct cluster_config *config)
+{
+  if (!j->has_added || j->must_stay) {
+    return;
+  }
+  struct buf path = {0};
+  buf_printf(&path, "%s/members%c", config->folder, '\0');
+  unlink(path.data); /* the next start joins again */
+  buf_free(&path);
+  if (app_cluster_remove(j->members, &config->tls, config->node)) {
+    lab_print(stderr, "vortex-lua: --join: the start has failed, so %s is taken off the member list", config->node);
+  }
+}
