@@ -37,10 +37,11 @@ purge
 # ask_member BODY: starts a cluster of one, and stops it after the reply.
 ask_member() {
   # shellcheck disable=SC2016 # for the inner shell
-  inside sh -c '
+  retry inside sh -c '
     vortex-lua serve --id n1 --cluster n1=127.0.0.2:7401 --client 127.0.0.2:7402 --data /var/lib/vortex-lua/n1 "$0" &
     vortex-lua call --timeout 30 127.0.0.2:7402 "$1"
-    kill $! && wait $!' $examples/lin_kv.lua "$1"
+    answered=$?
+    kill $! && wait $! && exit $answered' $examples/lin_kv.lua "$1"
 }
 
 # The older package has the program of the first version, and a file that the new one has not.

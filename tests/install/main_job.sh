@@ -59,15 +59,6 @@ kill_member() {
   rm "$work/$1.pid"
 }
 
-# retry COMMAND...: requests fail while members start or elect a leader.
-retry() {
-  deadline=$(($(date +%s) + 60))
-  until "$@"; do
-    [ "$(date +%s)" -lt $deadline ] || return 1
-    sleep 0.2
-  done
-}
-
 call() {
   retry vortex call --timeout 1 --tls-cert admin.crt --tls-key admin.key --tls-ca ca.crt "$host:720$1" "$2"
 }

@@ -30,6 +30,15 @@ has_files() {
   done
 }
 
+# retry COMMAND...: requests fail while members start or elect a leader.
+retry() {
+  deadline=$(($(date +%s) + 60))
+  until "$@"; do
+    [ "$(date +%s)" -lt $deadline ] || return 1
+    sleep 0.2
+  done
+}
+
 # expect STATUS PATTERN COMMAND...: the command ends with this status, and a line of its output matches (grep -E).
 expect() {
   wanted=$1
