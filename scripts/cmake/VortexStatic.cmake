@@ -7,6 +7,9 @@ if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux OR NOT VORTEX_MICROHTTPD_ARCHIVE OR NOT 
   return()
 endif()
 
+# The archive of OpenSSL 3.5 has an internal function of this name.
+target_compile_definitions(vortex_cluster PUBLIC tls_free=vortex_tls_free)
+
 # The two files that load libraries are compiled again. The linker then has no use for their namesakes in vortex_cluster.
 add_executable(vortex-lua-static EXCLUDE_FROM_ALL
   ${PROJECT_SOURCE_DIR}/src/app/static_link.c ${PROJECT_SOURCE_DIR}/src/cluster/http.c ${PROJECT_SOURCE_DIR}/src/cluster/tls.c)
