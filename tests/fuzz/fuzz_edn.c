@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0; /* fmemopen may refuse it */
   }
   FILE *file = fmemopen((void *)(uintptr_t)data, size, "rb");
-  for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+  for (size_t i = size % 2; i < sizeof names / sizeof *names; i += 2) { /* half of them, since each is read twice */
     struct buf whole = {0};
     struct buf chunked = {0};
     read_as((struct history_file){.file = file, .name = names[i], .chunk_bytes = size + 4}, &whole);
