@@ -90,7 +90,8 @@ static void complete_env(struct test_words *env)
 {
   add_default(env, "LANG=C.UTF-8");
   add_default(env, "TZ=UTC");
-  add_default(env, "PYTHONDONTWRITEBYTECODE=1"); /* a cache would make the second run differ from the first */
+  add_default(env, "PYTHONDONTWRITEBYTECODE=1");          /* a cache would make the second run differ from the first */
+  add_default(env, "JAVA_TOOL_OPTIONS=-XX:-UsePerfData"); /* JVMs would share files in /tmp, named by their process ids */
   for (char **variable = environ; *variable != NULL; variable++) {
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++) {
       if (fnmatch(inherited[i], *variable, 0) == 0) {

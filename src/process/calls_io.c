@@ -136,7 +136,9 @@ static int64_t take_output(struct thread *t, enum process_stream stream)
   }
   out->len += total;
   process_take_lines(t->tracer->process, stream, total, (uint64_t)t->tracer->page->now_ns);
-  t->idle_calls = t->naps = 0;
+  if (stream == PROCESS_STDOUT) {
+    t->idle_calls = t->naps = 0;
+  }
   return (int64_t)total;
 }
 

@@ -12,6 +12,7 @@
 
 #define SECONDS_MAX    (INT64_C(1) << 32) /* longer times are cut, so that sums cannot overflow */
 #define IDLE_CALLS_MAX 64
+#define CLOCK_CALLS    32 /* count as one idle call: a loop over a table may read the clock for each entry */
 #define EXACT_NAPS     8
 #define TICK_NS        (10 * PROCESS_MS) /* of times(2) */
 
@@ -68,7 +69,8 @@ int64_t calls_clock(struct thread *t)
     result = read_clock(t, CLOCK_REALTIME) / PROCESS_S;
     thread_write(t, c->arg[0], &result, sizeof result);
   }
-  return calls_idle(t, result);
+  bool whole_turn = t->tracer->page->now_ns >= t->tracer->page->limit_ns; /* of readings without a stop */
+  return whole_turn || ++t->clock_calls % CLOCK_CALLS == 0 ? calls_idle(t, result) : result;
 }
 
 int64_t calls_usage(struct thread *t)

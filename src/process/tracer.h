@@ -87,9 +87,10 @@ struct thread {
   bool may_have_signal; /* one was sent while it waited */
   bool in_kernel;       /* it is at no stop, but sleeps in a call that is not trapped */
   bool exits;           /* alone, not with its process */
-  unsigned idle_calls;  /* since it last waited or wrote */
-  unsigned naps;        /* short sleeps since it last wrote */
-  int64_t used_ns;      /* of its turn */
+  unsigned idle_calls;  /* since it last waited or wrote to stdout */
+  unsigned clock_calls;
+  unsigned naps;   /* short sleeps since it last wrote to stdout */
+  int64_t used_ns; /* of its turn */
   fd_set selected[3];
   unsigned char fd_kinds[TRACER_FDS_KNOWN]; /* a cache of calls_io.c */
 };

@@ -8,7 +8,7 @@ local scratch = require "support.scratch"
 local suite = require "support.suite"
 local trial = require "support.trial"
 
-local PROGRAMS = uv.fs_realpath(debug.getinfo(1, "S").source:match "^@(.*)/" .. "/../programs") .. "/"
+local PROGRAMS = uv.fs_realpath(maelstrom.root) .. "/tests/programs/"
 local EXECUTABLE = tonumber("755", 8)
 local ECHO = "--seed 1 -w echo --node-count 2 --time-limit 1 --no-shrink "
 local BROADCAST = "-w broadcast --node-count 3 --time-limit 5 --nemesis partition "
@@ -170,6 +170,11 @@ if "type" in body and not init: send(me, end=" dropped\r\n", msg_id="text", inne
 if not init: msg = body["inner"]; body = msg["body"] ]])
 end
 
+function TestHabits.test_a_flood_ends_the_run()
+  local node = echo_node "while not init: print((json.dumps({'src': me, 'dest': me, 'body': {}}) + '\\n') * 100, end='')"
+  suite.assert_words(test(2, ECHO .. node), "UNKNOWN: n", " wrote 50000 lines within a second")
+end
+
 function TestHabits.test_mistakes_with_stdout()
   suite.assert_words(test(1, ECHO .. echo_node "continue"), "did not answer init", "is stdout flushed")
   suite.assert_words(test(1, ECHO .. echo_node "send('c1', end='', type='x'); continue"), 'lacks a newline: {"src"')
@@ -227,7 +232,8 @@ end
 
 function TestMachines.test_nothing_is_left_behind()
   local folder = scratch.folder()
-  local wrapper = scratch.file("wrapper", "#!/bin/sh\nsleep 99 &\necho $! $PWD > $1.new; mv $1.new $1\nwhile :; do :; done\n", EXECUTABLE)
+  local source = "#!/bin/sh\nread init\nsleep 99 &\necho $! $PWD > $1.new; mv $1.new $1\nwhile :; do :; done\n"
+  local wrapper = scratch.file("wrapper", source, EXECUTABLE)
   local cases = { { "sigint", "--process" }, { "sigkill", "--process" }, { "sigint", "--real-time" }, { "sigkill", "--real-time" } }
   for i, case in ipairs(cases) do
     local note = folder .. "/child" .. i
@@ -250,7 +256,7 @@ end
 
 function TestRealClock.test_kill_and_pause()
   local node = echo_node "import signal; signal.signal(signal.SIGCONT, lambda *_: os.write(2, b'continued\\n'))"
-  local options = ECHO .. "--real-time --log-stderr --log-net-send --nemesis-interval 0.1 --time-limit 9 --until 1 "
+  local options = ECHO .. "--real-time --log-stderr --log-net-send --nemesis-interval 0.1 --time-limit 9 --until 2 "
   suite.assert_words(test(2, options .. "--nemesis pause:all " .. node), "n0 pause", "n0 resume", "continued")
   suite.assert_words(test(2, options .. "--nemesis kill:all --diagram a.svg " .. node), "n0 kill", "n0 start", '"init"', "Drawn: a.svg")
 end

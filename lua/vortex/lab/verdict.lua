@@ -432,8 +432,7 @@ local function consider_programs(programs, problems, warnings)
     for _, entry in ipairs(problems) do
       entry.valid = "unknown"
     end
-    local reason = ("the machine was too busy for the real clock: %s; lower --jobs or --rate"):format(programs.overload)
-    table.insert(problems, 1, { valid = "unknown", reason = reason, lines = {} })
+    table.insert(problems, 1, { valid = "unknown", reason = programs.overload, lines = {} })
   end
 end
 

@@ -15,6 +15,7 @@
 #define TAIL_LINES      32 /* as many as Maelstrom shows */
 #define TAIL_LINE_BYTES 300
 #define ORIGIN_NS       (5 * SIM_MS) /* output is put down to the last input for so long */
+#define FLOOD_LINES     50000        /* of a node in a second. Maelstrom's README gives 60,000 messages for a cluster on 48 cores */
 #define PACE_NS         (10 * SIM_MS)
 #define LAG_MAX_NS      (500 * SIM_MS) /* half of the shortest timeout of a client */
 
@@ -27,6 +28,7 @@ struct program_node {
   uint64_t lines[2];       /* by stream */
   bool awaits_init;        /* after a restart. It counts as down until then: many programs take their first line for init */
   uint64_t last_line_ns;
+  uint64_t second, second_lines;
   uint64_t origin, origin_ns;
   uint64_t starved_ns; /* before the load */
   struct buf end;      /* how it ended by itself; empty = it has not */
@@ -44,6 +46,7 @@ struct program_nodes {
   struct program_node *list;
   struct sim_node **nodes;
   struct buf line, scratch;
+  const char *flooder; /* name of a node that has reached FLOOD_LINES; NULL = none */
   uint64_t next_id;
   uint64_t real_offset_ns; /* the real clock minus the world's */
   uint64_t load_ns;        /* its beginning; 0 = not yet */
@@ -89,6 +92,18 @@ static struct slice first_value(struct slice line)
   return end != NULL ? slice_of(begin, (size_t)(end - begin)) : line;
 }
 
+/* Computing takes no virtual time, so nothing else would end a storm of messages before the memory does. */
+static void check_flood(struct program_node *n)
+{
+  uint64_t second = n->last_line_ns / SIM_S;
+  n->second_lines = second == n->second ? n->second_lines + 1 : 1;
+  n->second = second;
+  if (n->second_lines == FLOOD_LINES && !n->all->config->program->real_time) {
+    n->all->flooder = sim_node_name(n->sim_node);
+    n->all->ended(n->all->arg);
+  }
+}
+
 static void on_line(void *arg, enum process_stream stream, struct slice line, uint64_t at_ns)
 {
   struct program_node *n = arg;
@@ -109,6 +124,7 @@ static void on_line(void *arg, enum process_stream stream, struct slice line, ui
   sim_set_cause(sim, CAUSE_LINE + stream, n->seed, n->lines[stream]++);
   sim_set_origin(sim, at_ns < n->origin_ns + ORIGIN_NS ? n->origin : 0);
   sim_post(sim, n->last_line_ns, emit, o, free);
+  check_flood(n);
 }
 
 static void report_end(void *arg)
@@ -243,17 +259,24 @@ void program_nodes_begin_load(struct program_nodes *all)
 
 bool program_nodes_overloaded(const struct program_nodes *all, struct buf *out)
 {
+  static const char busy[] = "the machine was too busy for the real clock (lower --jobs or --rate)";
+  if (all->flooder != NULL) {
+    buf_printf(
+        out, "%s wrote %d lines within a second, and the run was ended: are messages passed on without end? --real-time has no such limit",
+        all->flooder, FLOOD_LINES);
+    return true;
+  }
   if (!all->config->program->real_time || all->load_ns == 0) {
     return false;
   }
   if (all->lag_ns > LAG_MAX_NS) {
-    buf_printf(out, "the test fell %" PRIu64 " ms behind", all->lag_ns / SIM_MS);
+    buf_printf(out, "%s: the test fell %" PRIu64 " ms behind", busy, all->lag_ns / SIM_MS);
     return true;
   }
   for (unsigned i = 0; i < all->config->nodes; i++) {
     const struct program_node *n = &all->list[i];
     if (n->process != NULL && process_starved_ns(n->process) > n->starved_ns + LAG_MAX_NS + (sim_now(all->sim) - all->load_ns) / 2) {
-      buf_printf(out, "%s waited for a processor for more than half of the time", sim_node_name(n->sim_node));
+      buf_printf(out, "%s: %s waited for a processor for more than half of the time", busy, sim_node_name(n->sim_node));
       return true;
     }
   }

@@ -9,7 +9,7 @@
 struct program_nodes;
 
 /* Creates config->nodes nodes, not started yet. On the real clock, `sim` keeps pace with it from here on. Calls ended(arg) when a program
- * ends by itself. Borrows all arguments. Returns owned. */
+ * ends by itself or floods the run. Borrows all arguments. Returns owned. */
 struct program_nodes *program_nodes_new(struct sim *sim, const struct lab_config *config, sim_fn ended, void *arg);
 void program_nodes_free(struct program_nodes *all);
 
@@ -24,7 +24,8 @@ void program_nodes_explain(const struct program_nodes *all, unsigned index, stru
 /* Appends why the run may not repeat, if a cause is known. */
 void program_nodes_hazard(const struct program_nodes *all, struct buf *out);
 
-/* Real clock: whether the machine has been too busy for true timings since program_nodes_begin_load. Then appends the evidence. */
+/* Whether a node has flooded the run, or the machine has been too busy for the real clock since program_nodes_begin_load. Then appends the
+ * reason. */
 void program_nodes_begin_load(struct program_nodes *all);
 bool program_nodes_overloaded(const struct program_nodes *all, struct buf *out);
 
