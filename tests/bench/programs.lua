@@ -17,8 +17,9 @@ local NODES = {
 -- Medians of real and processor seconds, the peak memory of the largest process, and the virtual seconds.
 local function cost(self, options)
   local driver = tools.driver(self.work)
-  local reals, cpus, status, kb = {}, {}, nil, nil
+  local reals, cpus, kb = {}, {}, nil
   for i = 1, self.quick and 1 or 5 do
+    local status
     -- The system's interpreters come first: the shim of a version manager takes longer than a run.
     reals[i], cpus[i], status, kb = driver('cost %s/out env PATH="/usr/bin:$PATH" %s test %s', self.work, self.vortex, options)
     if status ~= 0 and status ~= 2 then

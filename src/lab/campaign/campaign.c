@@ -563,6 +563,7 @@ int lab_campaign_run(const struct lab_campaign *c)
     return LAB_EXIT_BROKEN;
   }
   if (!can_write_files(c) || (is_one_run(&s) && !begin_only_run(&s))) {
+    free_campaign(&s);
     return LAB_EXIT_BROKEN;
   }
   enum lab_pool_end end = run_all(&s);

@@ -27,7 +27,7 @@ static void open_reader(struct reader *r, const char *folder, const char *name)
 
 static void next_line(struct reader *r)
 {
-  r->len = getline(&r->line, &r->cap, r->file);
+  r->len = getline(&r->line, &r->cap, r->file); // NOLINT(clang-analyzer-unix.Stream): close_reader() closes it
   if (r->len > 0 && r->line[r->len - 1] == '\n') {
     r->len--;
   }
