@@ -20,7 +20,7 @@ local TRANSCRIPTS = has "test -d ../shared/transcripts" and "../shared/transcrip
 local ECHO = "examples/echo.lua"
 local LUA_ECHO = "lua5.4 tests/bench/bare_echo.lua"
 
-local PARTS = { node = true, simulator = true, raft = true, check = true }
+local PARTS = { node = true, simulator = true, raft = true, check = true, programs = true }
 
 local i = 3
 while arg[i] do
@@ -224,6 +224,9 @@ if not only or only == "raft" then
 end
 if not only or only == "check" then
   results.check = require("check").measure { vortex = vortex, work = work, quick = quick, porcupine = porcupine }
+end
+if not only or only == "programs" then
+  results.programs = require("programs").measure { vortex = vortex, work = work, quick = quick }
 end
 if only == "cluster" then
   results.cluster = require("cluster").measure { vortex = vortex, work = work, quick = quick }
