@@ -77,6 +77,7 @@ const struct option_row *command_line_find(const struct command_line *c, struct 
 /* A table as getopt_long() needs it. */
 struct getopt_table {
   struct option names[ROWS_MAX + 1];
+  struct option old_names[ROWS_MAX + 1];
   char letters[ROWS_MAX];
   const struct option_row *rows[FIRST_ROW + ROWS_MAX]; /* by what getopt_long() returns */
 };
@@ -84,6 +85,7 @@ struct getopt_table {
 static void translate(const struct command_line *c, struct getopt_table *t)
 {
   struct option *name = t->names;
+  struct option *old_name = t->old_names;
   char *letter = stpcpy(t->letters, c->mixes_words ? ":" : "+:");
   for (int i = 0; is_row(&c->rows[i]); i++) {
     const struct option_row *row = &c->rows[i];
@@ -92,6 +94,9 @@ static void translate(const struct command_line *c, struct getopt_table *t)
     if (row->name != NULL) {
       int has_value = row->value == NULL ? no_argument : row->value[0] == '[' ? optional_argument : required_argument;
       *name++ = (struct option){row->name + 2, has_value, NULL, FIRST_ROW + i};
+      if (!row->added) {
+        *old_name++ = name[-1];
+      }
     }
     for (const char *p = row->letters; p != NULL && *p != '\0'; p++) {
       t->rows[(unsigned char)*p] = row;
@@ -108,6 +113,10 @@ enum options_result command_line_parse(const struct command_line *c, void *targe
   opterr = 0;
   optind = 1;
   for (int begin = 1, found; (found = getopt_long(argc, argv, t.letters, t.names, NULL)) != -1; begin = optind) {
+    if (found == '?' && optopt == 0) { /* unknown, or ambiguous */
+      optind--;
+      found = getopt_long(argc, argv, t.letters, t.old_names, NULL);
+    }
     const struct option_row *row = t.rows[found];
     if (found == ':') {
       lab_print(stderr, "vortex-lua: %s needs a value", argv[optind - 1]);

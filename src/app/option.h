@@ -18,6 +18,7 @@ struct option_row {
   const char *help;    /* with its line breaks; NULL = not listed */
   const char *letters; /* short forms; the help shows the first. NULL = none */
   unsigned max;        /* of a number */
+  bool added;          /* after the first release: an abbreviation that fits an older option keeps meaning that one */
   unsigned flags;      /* the command's own */
 };
 
