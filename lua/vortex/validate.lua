@@ -18,8 +18,10 @@ local function kind_of(value)
 end
 
 local function unexpected(path, expected, value)
-  local is_empty = expected == "an array" and type(value) == "table" and next(value) == nil
-  local cure = is_empty and " (an empty table is sent as {}: write vortex.array(t))" or ""
+  local cure = ""
+  if expected == "an array" and type(value) == "table" then
+    cure = next(value) == nil and " (an empty table is sent as {}: write vortex.array(t))" or " (collect its keys or values in a list)"
+  end
   return ("%s: expected %s, got %s%s"):format(path, expected, kind_of(value), cure)
 end
 

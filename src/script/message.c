@@ -348,7 +348,10 @@ void message_finish(struct script *s, struct task *t)
     codec_error_init(&error);
     int result = answer(s, L, 1, m, 2, &error);
     if (result == UNENCODABLE) {
-      lua_pushfstring(s->L, "reply to \"%s\": %s: %s", handler_name(m), error.path, error.reason);
+      /* The encoder's own texts stay as they are: they can be results of apply, which all versions must agree on. */
+      bool may_be_set = strstr(error.reason, " keys") != NULL || strstr(error.reason, "holes") != NULL;
+      lua_pushfstring(s->L, "reply to \"%s\": %s: %s%s", handler_name(m), error.path, error.reason,
+                      may_be_set ? "; to send a set, collect its keys in a list, or use vortex.set() and its :array()" : "");
       reject_result(s, m);
     } else if (result == ERROR_ANSWERED) {
       warn_of_second_reply(s, m);

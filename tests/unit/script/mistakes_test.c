@@ -145,6 +145,8 @@ TEST(other_errors_keep_their_text)
 TEST(unsendable_answers_name_the_handler)
 {
   expect_error("", "return { 1, 2 }", "\"s.lua:3: ", "vortex.array(list)");
+  expect_error("", "return { seen = { [7] = true } }", "\"s.lua:3: ", "collect its keys in a list");
+  expect_error("", "return { seen = vortex.array { a = true } }", "\"s.lua:3: ", "collect its keys in a list");
   expect_reports("", "return { n = 0 / 0 }", 2, "unsendable s.lua:3: reply to \"x\": body.n: NaN");
   expect_reports("", "return 7", 2, "unsendable s.lua:3: a handler returns a table");
   expect_reports("", "msg:reply {} return {}", 2, "unsendable s.lua:3: the handler for \"x\" returned a reply");
