@@ -82,6 +82,22 @@ function First.test_a_header_counts_more_also_behind_a_byte_order_mark()
   lu.assertEquals({ workload_of(scratch.script("\u{feff}--[[\r\nmaelstrom test -w g-set\r\n]]\r\n" .. ECHO)) }, { "g-set", "" })
 end
 
+function First.test_a_header_without_a_workload_names_the_nodes()
+  suite.assert_words(test(0, scratch.script("-- vortex-lua test --node-count 2\n" .. ECHO)).lines[1], "echo, 2 nodes")
+end
+
+function First.test_a_link_finds_the_workload_beside_its_target()
+  local link = scratch.folder() .. "/link.lua"
+  assert(uv.fs_symlink(ROOT .. "examples/bank.lua", link))
+  suite.assert_words(test(0, "--seed", "1", "--time-limit", "5", link).lines[1], "workloads/bank.lua")
+end
+
+function First.test_a_story_counts_retries_that_fail_alike()
+  local path = scratch.script 'require("vortex").on({ "add", "read" }, function(m) return { value = m.type == "read" and {} or nil } end)'
+  local story = test(1, "--seed", "1", "--time-limit", "2", path).text:match "what happened.*"
+  lu.assertEquals(suite.count(story, "asks: read"), 1, story)
+end
+
 function First.test_a_second_script_is_an_argument()
   local script = scratch.script(ECHO)
   suite.assert_words(test(0, script, "b.lua").stderr_text, "b.lua is not tested: it is an argument of " .. script)

@@ -50,17 +50,19 @@ function Story:tell_operation(event, done, test, is_marked)
     return self:add(event.time, 0, MUST, who .. " leaves without a word", is_marked)
   end
   local answer = done and answered(event, done) or "nothing, to the end"
-  local before = self.tried[who]
+  local client = event.process % test.clients -- it becomes a new process after an unknown outcome
+  local before = self.tried[client]
   if event.probe and before and before.question == question and before.answer == answer then
     before.count = before.count + 1
-    before.line.text = ("%s gets: %s; %s more"):format(who, answer, format.plural(before.count, "time", "times"))
+    before.line.text = ("%s; %s more"):format(before.text, format.plural(before.count, "time", "times"))
     return
   end
   self:add(event.time, 0, MUST, ("%s asks: %s"):format(who, question), is_marked)
   if done then
     local place = done.time > event.time and math.huge or 0
     self:add(done.time, place, MUST, ("%s gets: %s"):format(who, answer), is_marked)
-    self.tried[who] = done.type ~= "ok" and { question = question, answer = answer, count = 0, line = self.lines[#self.lines] } or nil
+    local line = self.lines[#self.lines]
+    self.tried[client] = done.type ~= "ok" and { question = question, answer = answer, count = 0, line = line, text = line.text } or nil
   end
 end
 

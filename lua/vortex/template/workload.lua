@@ -7,9 +7,14 @@ return {
     end
   end,
 
+  -- What `check` sees of a reply. Return `body` itself to see all of its fields.
+  complete = function(_, body)
+    return body.value
+  end,
+
   idempotent = { read = true }, -- a read without an answer has changed nothing
 
-  -- The history has two events for each operation: "invoke", and then "ok" with the `value` of the reply, "fail", or "info" if nobody
+  -- The history has two events for each operation: "invoke", and then "ok" with the value from `complete`, "fail", or "info" if nobody
   -- knows whether it took place. A process is a client with one operation at a time.
   check = function(history)
     local highest, adds, least = 0, 0, {}

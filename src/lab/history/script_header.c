@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/encoding.h"
@@ -247,6 +248,7 @@ static bool parse_command(struct slice words, struct slice script, struct lab_he
     }
   }
   if (found.workload[0] == '\0') {
+    out->nodes = out->nodes > 0 ? out->nodes : found.nodes; /* for a workload that is inferred */
     return false;
   }
   *out = found;
@@ -289,6 +291,12 @@ void lab_header_read(const char *path, struct lab_header *out)
   text.len = fread(buf_reserve(&text, LAB_HEADER_BYTES), 1, LAB_HEADER_BYTES, f);
   encoding_to_utf8(&text);
   lab_header_parse(buf_slice(&text), path, out);
+  bool missing = is_file(slice_of(out->workload, strlen(out->workload))) && access(out->workload, F_OK) != 0;
+  char *target = missing ? realpath(path, NULL) : NULL; /* the script may be a symbolic link */
+  if (target != NULL) {
+    lab_header_parse(buf_slice(&text), target, out);
+    free(target);
+  }
   buf_free(&text);
   fclose(f);
 }
