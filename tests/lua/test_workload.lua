@@ -1,6 +1,7 @@
 local lu = require "luaunit"
 local core = require "vortex.core"
 local lab_support = require "support.lab"
+local stored = require "support.stored"
 local compiled_schema = require "vortex.lab.compiled_schema"
 local schema = require "vortex.schema"
 local validate = require "vortex.validate"
@@ -12,7 +13,7 @@ local events = lab_support.events
 local array, null = core.array, core.null
 
 local function judge(workload, rows, opts)
-  return lab_support.new().trial.judge(workload, events(rows), opts)
+  return stored.judge(workload, events(rows), opts)
 end
 
 local function assert_valid(workload, rows)
@@ -515,8 +516,7 @@ function T.test_the_story_shows_the_last_write_of_what_was_seen()
     rows[i + 1] = { 1, "write", 2, 10 * i, 10 * i + 1 }
   end
   rows[32] = { 4, "read", 3, 1000, 1001 }
-  local lab = lab_support.new()
-  local text = lab.trial.judge("lin-kv", events(register(rows))).text
+  local text = stored.judge("lin-kv", events(register(rows))).text
   lu.assertStrContains(text, "1.0      2.0  process 0  write 3  ok")
   lu.assertStrContains(text, "300.0    301.0  process 1  write 2  ok")
   lu.assertStrContains(text, "->  1,000.0  1,001.0  process 4  read     got 3")
