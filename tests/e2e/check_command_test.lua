@@ -388,8 +388,15 @@ function TestWorkloads.test_the_first_value_of_a_register()
   assert_status(1, "lin-kv", from_zero, { "--initial", "null" }, "nobody had written 0")
   assert_status(1, "lin-kv", serial("read nil -> 0", "read nil -> 1"), {}, "read of 1")
   assert_status(1, "lin-kv", serial("read nil -> 0", "write 1", "read nil -> 0"), {}, "began after the write of 1")
-  assert_status(0, "lin-kv", serial("write [1 0]", "read [2 0]", "read [3 0]"), {})
-  assert_status(0, "lin-kv", serial("read [2 5]", "read [3 6]"), {})
+  assert_status(0, "lin-kv", serial("write 0 :key 1", "read 0 :key 2", "read 0 :key 3"), {})
+  assert_status(0, "lin-kv", serial("read 5 :key 2", "read 6 :key 3"), {})
+end
+
+function TestWorkloads.test_the_keys_of_maelstrom_begin_empty()
+  local zeros = serial("read [1 nil] -> [1 0]", "read [2 nil] -> [2 0]")
+  assert_status(1, "lin-kv", zeros, {}, "nobody had written 0", "--initial")
+  assert_status(0, "lin-kv", zeros, { "--initial", "0" })
+  assert_status(1, "lin-kv", serial("cas [0 [1 2]]", "cas [1 [3 4]]"), {}, "nobody had written 1")
 end
 
 function TestWorkloads.test_a_read_of_a_failed_write_names_it()
@@ -437,6 +444,21 @@ function TestWorkloads.test_keys_in_a_member()
   local strings = serial('put "a" :key 1', 'append "b" :key 1', 'get "" :key 2', 'get "ab" :key 1')
   assert_valid("lin-kv", strings)
   assert_invalid("lin-kv", strings:gsub('"ab"', '"a"'), { "key 1", "get" })
+end
+
+function TestWorkloads.test_a_member_key_that_names_no_register()
+  assert_valid("lin-kv", serial("write [0 1] :key 0", "cas [0 [1 2]] :key 0", "read [0 2] :key 0"))
+  assert_valid("lin-kv", serial("write [0 1] :key :request-7", "read [0 1]"))
+  assert_valid("lin-kv", serial("write 1 :key nil", "read 1"))
+  assert_valid("lin-kv", serial("write [0 1] :key :x", "cas [[0 1] [2 3]] :key :x"))
+end
+
+function TestWorkloads.test_sessions_need_processes()
+  local fresh = serial("txn [[:append 1 1]]", "txn [[:r 1 [1]]]"):gsub(":process 0", "")
+  local stale = fresh:gsub("%[1%]", "nil")
+  assert_status(0, "txn-list-append", fresh, strictly "strong-session-serializable")
+  assert_status(2, "txn-list-append", stale, strictly "strong-session-serializable", "which process")
+  assert_status(0, "txn-list-append", stale, strictly "serializable")
 end
 
 function TestWorkloads.test_transactions_of_other_tools()
@@ -500,6 +522,8 @@ end
 function TestNotations.test_a_cas_that_failed_for_another_reason()
   local log = written_as("%d\t:%s\t:%s\t%s"):sub(1, -2)
   assert_valid("lin-kv", log .. '\t[:temporarily-unavailable "not a leader"]', "txt")
+  assert_valid("lin-kv", log .. "\tFAILED_PRECONDITION: not leader", "txt")
+  assert_valid("lin-kv", log .. "\tcluster ID mismatch", "txt")
   assert_valid("lin-kv", log .. "\tCan't reach {address=n1]", "txt")
   assert_invalid("lin-kv", log .. "\t[:precondition-failed expected 1, but had 3]", { "cas" }, "txt")
 end
@@ -517,6 +541,23 @@ function TestNotations.test_joined_files_are_put_in_order()
     local p = check("-w", "lin-kv", store(writer .. writer, "txt"))
     lu.assertEquals(p.exit_code, 3)
     suite.assert_words(p.stderr_text, "the time of process 0 goes back at operation 4")
+  end
+end
+
+function TestNotations.test_times_that_go_back_in_one_file()
+  assert_valid("lin-kv", edn "0 invoke write 1 :time 9\n0 ok write 1 :time 8")
+  assert_valid("lin-kv", serial("write 1", "read 1 :time 5"))
+  local of_invocations = edn "1 invoke read nil :time 5\n0 invoke write 1 :time 9\n0 ok write 1 :time 9\n1 ok read 1 :time 5"
+  assert_status(0, "lin-kv", of_invocations, { "--strict" })
+end
+
+function TestNotations.test_operations_among_other_lines()
+  local log = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n"
+  for _, line in ipairs { "[worker :n1] jepsen.util 0\t:ok\t:read\t2", "[:n1] jepsen.util - 0 :ok :read 2" } do
+    assert_invalid("lin-kv", log .. "INFO " .. line, { "read of 2" }, "log")
+  end
+  for _, line in ipairs { "n1 status :ok :leader true", "waiting for 3 :ok replies", "node 1 :state :leader" } do
+    assert_valid("lin-kv", log .. "INFO jepsen.db - " .. line, "log")
   end
 end
 

@@ -17,6 +17,25 @@ end
 
 local REGISTER_NAMES = { get = "read", put = "write" }
 
+local function is_pair(value)
+  return type(value) == "table" and #value == 2
+end
+
+--- Whether every operation on a register has its key in its value, as Maelstrom and the simulator write it.
+---@param history vortex.Event[]
+---@return boolean
+function M.has_keys_in_values(history)
+  for _, event in ipairs(history) do
+    local value = event.value
+    if event.type == "invoke" and event.process ~= "nemesis" then
+      if not is_pair(value) or (event.f == "cas" and (is_pair(value[1]) or not is_pair(value[2]))) then
+        return false
+      end
+    end
+  end
+  return true
+end
+
 --- Registers with get and put, or with the key in a member of its own. A completion may leave out the key of its invocation.
 ---@param history vortex.Event[]
 ---@param has_keys boolean
@@ -28,7 +47,7 @@ function M.registers(history, has_keys)
       error(("operation %d has no key, though others have one"):format(event.index), 0)
     elseif event.type == "invoke" then
       invoked[event.process] = event.key
-    elseif event.key == nil then
+    elseif event.key == nil or event.key == core.null then
       left_out[i] = invoked[event.process]
     end
   end
@@ -55,7 +74,7 @@ end
 -- Gives each transaction a process of its own. A completion belongs to the oldest open invocation with the same operations; if there are
 -- several, the times are uncertain.
 local function with_processes(history)
-  local open, processes, lacks = {}, {}, nil
+  local open, processes, lacks = {}, {}, { "process" }
   for i, event in ipairs(history) do
     if event.process ~= "nemesis" then
       local text = shape(event.value)

@@ -98,7 +98,7 @@ local function survey(name, history)
       end
       pair(event, open)
       counts[kind], of_f[kind] = counts[kind] + 1, of_f[kind] + 1
-      has_keys = has_keys or event.key ~= nil
+      has_keys = has_keys or (kind == "invoke" and event.key ~= nil and event.key ~= core.null)
     end
   end
   table.sort(counts.names)
@@ -115,6 +115,8 @@ local function prepare(name, history, opts)
   local counts, has_keys = survey(name, history)
   if name == "lin-kv" then
     local names = counts.by_f
+    has_keys = has_keys and not forms.has_keys_in_values(history)
+    opts.has_key_members = has_keys
     opts.infer_initial, opts.strings = opts.initial == nil, names.append ~= nil
     if names.append and (names.read or names.write or names.cas) then
       error("append goes with get and put, not with read, write or cas", 0)

@@ -115,7 +115,9 @@ function M.check(history, test)
     return require("vortex.check.strings").linearizable(history, test)
   end
   local keyed = is_keyed(history)
-  local opts = { keyed = keyed, failed = test.failed, initial = test.initial, infer_initial = test.infer_initial }
+  -- Maelstrom and the simulator write [key, value], and their keys begin empty: a value out of nowhere is a fault of the service.
+  local infers = test.infer_initial and (not keyed or test.has_key_members)
+  local opts = { keyed = keyed, failed = test.failed, initial = test.initial, infer_initial = infers }
   local found = check.cas_register(history, opts)
   local result = { valid = found.valid, reason = "", lines = {}, warnings = {} }
   if found.initial ~= nil then
@@ -133,6 +135,9 @@ function M.check(history, test)
       if i == 1 then
         result.reason, result.events = sentence, events
       end
+    end
+    if test.infer_initial and not infers and found.failures[1].states[1] == core.null then
+      result.summary = { { "registers", "taken to begin empty; --initial states another first value" } }
     end
   elseif found.valid == "unknown" then
     local keys = keyed and " on keys " .. core.encode(core.array(found.unknown)) or ""

@@ -50,6 +50,10 @@ end
 
 -- ---- the verdict ----
 
+local function lacks_real_time(test)
+  return test.lacks ~= nil and test.lacks[1] == "realtime"
+end
+
 -- The anomalies, the worst first. Those that need an append of unknown outcome which no read shows are marked as `presumed`, and come last.
 -- Those that need an order which a stored history lacks are left out.
 local function find_anomalies(history, test, data, thorough)
@@ -58,7 +62,7 @@ local function find_anomalies(history, test, data, thorough)
   local anomalies, has = {}, {}
   for _, list in ipairs { certain, found } do
     for _, anomaly in ipairs(list) do
-      if not has[anomaly.name] and not (test.lacks and anomaly.name:find "%-realtime$") then
+      if not has[anomaly.name] and not (lacks_real_time(test) and anomaly.name:find "%-realtime$") then
         has[anomaly.name], anomaly.presumed = true, list ~= certain
         anomalies[#anomalies + 1] = anomaly
       end
@@ -214,10 +218,13 @@ local function disagreement(anomalies, wanted)
 end
 
 -- Why a stored history cannot show that a wanted model holds, or nil.
-local function lack(test, wanted)
+local function lack(test, wanted, anomalies)
+  if #anomalies == 0 and not lacks_real_time(test) then
+    return nil -- real time includes the order of every process
+  end
   for _, order in ipairs(test.lacks or {}) do
     local model = first_violated("G0-" .. order, wanted)
-    if model then
+    if model and (lacks_real_time(test) or not first_violated("G0-realtime", { model })) then
       local what = order == "realtime" and "when transactions began" or "which process ran a transaction"
       return ("nothing is wrong, but %s needs to know %s (--consistency-models names another model)"):format(model, what)
     end
@@ -244,8 +251,8 @@ local function checker(data)
     elseif succeeded == 0 then
       result.valid, result.reason = "unknown", "no transaction succeeded, so nothing can be said"
       return result
-    elseif lack(test, wanted) then
-      result.valid, result.reason = "unknown", lack(test, wanted)
+    elseif lack(test, wanted, anomalies) then
+      result.valid, result.reason = "unknown", lack(test, wanted, anomalies)
     end
     result.summary = { conclusion(out, violations, others), result.valid == true and disagreement(anomalies, wanted) or nil }
     return result

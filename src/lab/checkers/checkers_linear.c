@@ -49,7 +49,9 @@ static void read_options(lua_State *L, struct linear_options *o)
 /* Pops the error of a failed cas. Returns whether the comparison was the reason: the error says so, or there is none. */
 static bool pop_is_mismatch(lua_State *L)
 {
-  static const char *const words[] = {"precondition", "mismatch", "compare failed", "compare-failed", "cas-failed"};
+  /* Single words would match too much: "cluster ID mismatch", or gRPC's FAILED_PRECONDITION, which servers give for other reasons. */
+  static const char *const words[] = {"precondition-failed", "precondition failed", "value-mismatch", "value mismatch",
+                                      "compare failed",      "compare-failed",      "cas-failed"};
   bool is_mismatch = field_is_null(L, -1);
   if (lua_istable(L, -1)) {
     lua_rawgeti(L, -1, 1); /* the name before the text */

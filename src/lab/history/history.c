@@ -192,6 +192,9 @@ static bool take_time(struct history_reader *r, const char *at, struct packed_ev
 {
   int found = take_integer(r, at, "time", &r->last_time);
   if (found > 0) {
+    for (size_t i = r->packed->count; !r->timed && i > 0 && r->packed->events[i - 1].time > r->last_time; i--) {
+      r->packed->events[i - 1].time = r->last_time; /* made-up times must not look like a joined file */
+    }
     r->timed = true;
     set_absent(r->L, "time");
   }

@@ -51,20 +51,29 @@ static bool begins_data(struct slice word)
          (is_keyword(word) || memmem(word.ptr, word.len, "{:", 2) != NULL || memmem(word.ptr, word.len, "[:", 2) != NULL);
 }
 
+/* Whether the word may be the last one before a message: a separator, or the name of a logger. */
+static bool ends_prefix(struct slice word)
+{
+  return memchr("-:]|", word.ptr[word.len - 1], 4) != NULL || memchr(word.ptr, '.', word.len) != NULL;
+}
+
 const char *log_line_operation(struct slice line)
 {
   const char *end = line.ptr + line.len;
   struct slice process = next_word(slice_of(line.ptr, 0), end);
+  bool begins_message = true;
+  bool is_in_data = false;
   for (struct slice type = next_word(process, end); type.len > 0;) {
     struct slice f = next_word(type, end);
     bool has_tab = type.ptr[-1] == '\t';
-    if (!has_tab && begins_data(process)) {
-      break;
-    }
+    is_in_data = is_in_data || begins_data(process);
     int signs = is_process(process) + has_tab + is_keyword(type) + is_type(type) + is_keyword(f);
-    if (signs >= 3 && !is_process(type)) {
+    int needed = has_tab || begins_message ? 3 : 4; /* more within a sentence: "waiting for 3 :ok replies" */
+    if (signs >= needed && !is_process(type) && (has_tab || !is_in_data)) {
       return process.ptr;
     }
+    begins_message = ends_prefix(process);
+    is_in_data = is_in_data && !slice_equal(process, SLICE("-")); /* it was the name of a thread */
     process = type;
     type = f;
   }

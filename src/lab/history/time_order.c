@@ -30,20 +30,23 @@ static const struct packed_event *rank_events(struct packed *p, struct map *last
   return NULL;
 }
 
+/* Whether the time goes back where a file can begin. At a completion it has another cause: a clock was set, or a line was written late. */
 static bool is_joined(const struct packed *p, const struct map *last, bool are_rough)
 {
   int64_t time = INT64_MIN;
+  bool has_invocations = false;
   const struct packed_event *reach = p->events; /* the last event of the processes so far */
   for (size_t i = 0; i < p->count; i++) {
     const struct packed_event *e = &p->events[i];
     if (e->process < 0) {
       continue;
     }
-    if (e->time < time && (!are_rough || reach < e)) {
+    has_invocations = has_invocations || e->is_invocation;
+    if (e->time < time && (e->is_invocation || !has_invocations) && (!are_rough || reach < e)) {
       return true;
     }
     const struct packed_event *end = map_get(last, (uint64_t)e->process);
-    reach = end > reach ? end : reach;
+    reach = end != NULL && end > reach ? end : reach;
     time = e->time;
   }
   return false;
@@ -63,14 +66,14 @@ enum time_order time_order_restore(struct packed *p, bool are_rough, size_t *wro
 {
   struct map last = {0};
   const struct packed_event *back = rank_events(p, &last);
-  bool sorts = back == NULL && is_joined(p, &last, are_rough);
+  bool sorts = is_joined(p, &last, are_rough && back == NULL);
   map_free(&last);
+  if (!sorts) {
+    return TIME_ORDER_KEPT;
+  }
   if (back != NULL) {
     *wrong = (size_t)(back - p->events);
     return TIME_ORDER_IMPOSSIBLE;
-  }
-  if (!sorts) {
-    return TIME_ORDER_KEPT;
   }
   qsort(p->events, p->count, sizeof *p->events, compare_events);
   for (const struct packed_event *e = p->events + 1; e < p->events + p->count; e++) {
