@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Broadcast by gossip from a second thread. With the argument "wrong", a message is passed on only once."""
 import json, sys, threading, time
 
