@@ -118,6 +118,7 @@ static int run_campaign(struct test_options *o, int argc, char **argv)
       .budget_ns = o->budget_ns,
       .jobs = o->jobs,
       .shrink = o->shrink,
+      .shrink_given = o->shrink_given,
       .replays = o->replay_file != NULL,
       .keep = o->keep,
       .store = o->store,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #ifdef __APPLE__
 #include <sys/random.h>
@@ -97,7 +98,10 @@ static bool parse_view(const struct option_row *row, const char *text, void *fie
 static bool parse_merge(const struct option_row *row, const char *text, void *field)
 {
   *(uint64_t *)field = LAB_LWW_NEVER;
-  return strcmp(text, "never") == 0 || option_positive_seconds(row, text, field);
+  if (strspn(text, "0123456789.") > 0) {
+    return option_positive_seconds(row, text, field);
+  }
+  return strcmp(text, "never") == 0 || app_report_bad_value(row->name, "never, or seconds above 0,", text);
 }
 
 static bool parse_node_count(const struct option_row *row, const char *text, void *field)
@@ -302,15 +306,15 @@ static const struct option_row rows[] = {
              "(default: 4.5; 0: never)"},
     {"--lua-path", "DIR", option_text, RUN(library), .flags = WITH_REPLAY | OF_NODE, .help = "take vortex's own Lua files from DIR"},
     {.help = "\nPrograms:"},
-    {"--process", NULL, option_flag, AT(program.of_script), .flags = WITH_REPLAY | OF_NODE,
+    {"--process", NULL, option_flag, AT(program.of_script), .added = true, .flags = WITH_REPLAY | OF_NODE,
      .help = "run SCRIPT as a program, a process for each node"},
-    {"--real-time", NULL, option_flag, AT(program.program.real_time), .flags = WITH_REPLAY | OF_NODE,
+    {"--real-time", NULL, option_flag, AT(program.program.real_time), .added = true, .flags = WITH_REPLAY | OF_NODE,
      .help = "processes on the real clock, without ptrace: runs\n"
              "do not repeat, and --jobs can be high"},
-    {"--env", "NAME[=VALUE]", test_program_parse_env, AT(program), .flags = WITH_REPLAY | OF_NODE,
+    {"--env", "NAME[=VALUE]", test_program_parse_env, AT(program), .added = true, .flags = WITH_REPLAY | OF_NODE,
      .help = "give the nodes this variable (default: PATH, HOME\n"
              "and those that locate interpreters)"},
-    {"--cwd", "DIR", option_path, AT(program.program.cwd), .flags = WITH_REPLAY | OF_NODE,
+    {"--cwd", "DIR", option_path, AT(program.program.cwd), .added = true, .flags = WITH_REPLAY | OF_NODE,
      .help = "start all nodes in DIR (default: each in an empty\n"
              "folder, which outlasts a kill)"},
     {.help = "\nFaults:"},
@@ -346,7 +350,7 @@ static const struct option_row rows[] = {
              "possible (default: if one seed is run). In a\n"
              "campaign, the run to look at first"},
     {"--no-shrink", NULL, parse_shrink, AT(shrink), .flags = WITH_REPLAY | GIVEN_SHRINK, .help = "leave it as it is"},
-    {"--watch", NULL, option_flag, AT(watch), .flags = WITH_REPLAY | THIS_ONCE,
+    {"--watch", NULL, option_flag, AT(watch), .added = true, .flags = WITH_REPLAY | THIS_ONCE,
      .help = "run the same seeds again on every save of SCRIPT,\n"
              "its workload, or a Lua file beside it"},
     {"--replay", "FILE", option_text, AT(replay_file), .flags = WITH_REPLAY,
@@ -358,13 +362,13 @@ static const struct option_row rows[] = {
              "happened, message by message. In a campaign, about\n"
              "the run to look at first"},
     {"--diagram", "FILE", option_path, AT(diagram), .flags = WITH_REPLAY | THIS_ONCE, .help = "its picture alone (SVG): what went wrong"},
-    {"--json", "FILE", option_path, AT(json), .flags = WITH_REPLAY | THIS_ONCE, .help = "the result as JSON"},
-    {"--junit", "FILE", option_path, AT(junit), .flags = WITH_REPLAY | THIS_ONCE, .help = "the result as JUnit's XML"},
+    {"--json", "FILE", option_path, AT(json), .added = true, .flags = WITH_REPLAY | THIS_ONCE, .help = "the result as JSON"},
+    {"--junit", "FILE", option_path, AT(junit), .added = true, .flags = WITH_REPLAY | THIS_ONCE, .help = "the result as JUnit's XML"},
     {"--keep", "DIR", option_path, AT(keep), .flags = WITH_REPLAY,
      .help = "write DIR/seed-N/: history, messages, logs of the\n"
              "nodes, report. In a campaign, of the first 20 seeds\n"
              "that fail. A scenario goes there, too"},
-    {"--store", "DIR", option_path, AT(store), .flags = WITH_REPLAY,
+    {"--store", "DIR", option_path, AT(store), .added = true, .flags = WITH_REPLAY,
      .help = "write every run as Maelstrom does: DIR/latest/ has\n"
              "results.edn, history.edn, node-logs, messages.svg"},
     {"--until", "SECONDS", option_positive_seconds, RUN(until_ns), .flags = WITH_REPLAY,
@@ -473,7 +477,7 @@ static bool take_script(struct test_options *o, int argc, char **argv, int at)
   }
   base->argv = (const char *const *)(argv + at);
   base->argc = argc - at;
-  return strcmp(base->script, "-") != 0 || take_stdin(o);
+  return (strcmp(base->script, "-") != 0 && strcmp(base->script, "/dev/stdin") != 0) || take_stdin(o);
 }
 
 /* Returns a random seed, short enough to be typed. */
@@ -536,7 +540,8 @@ static bool open_replay(struct test_options *o)
 
 static bool settle_replay(struct test_options *o)
 {
-  if (!(o->given & GIVEN_SHRINK)) {
+  o->shrink_given = o->given & GIVEN_SHRINK;
+  if (!o->shrink_given) {
     o->shrink = o->first == o->last && o->replay_file == NULL && o->lab.base.until_ns == 0 && o->lab.base.rate > 0;
   }
   if (o->replay_file != NULL && o->about_run != NULL) {
@@ -554,6 +559,20 @@ static bool settle_program(struct test_options *o)
   if (o->lab.base.program != NULL && !o->program.of_script) {
     buf_append_str(&o->node_options, "--bin ");
     o->swarm &= !(o->given & GIVEN_TEST_COUNT);
+  }
+  return true;
+}
+
+static bool spares_script(const struct test_options *o)
+{
+  const char *const outputs[] = {o->report, o->diagram, o->json, o->junit};
+  struct stat script, output;
+  for (size_t i = 0; i < sizeof outputs / sizeof *outputs; i++) {
+    if (outputs[i] != NULL && stat(outputs[i], &output) == 0 && stat(o->lab.base.script, &script) == 0 && output.st_dev == script.st_dev &&
+        output.st_ino == script.st_ino) {
+      lab_print(stderr, "vortex-lua: %s is the file under test, and would be overwritten", outputs[i]);
+      return false;
+    }
   }
   return true;
 }
@@ -591,7 +610,8 @@ static enum options_result parse_all(struct test_options *o, int argc, char **ar
   if (result != OPTIONS_RUN) {
     return result;
   }
-  bool good = take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o) && settle_program(o) && settle_store(o);
+  bool good = take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o) && settle_program(o) && settle_store(o) &&
+              spares_script(o);
   return good ? OPTIONS_RUN : OPTIONS_BAD;
 }
 

@@ -23,8 +23,9 @@ struct test_options {
   const char *json;
   const char *junit;
   bool watch;
-  struct buf view;            /* the values of --node, with commas between them */
-  bool shrink;                /* shrink a failing run */
+  struct buf view; /* the values of --node, with commas between them */
+  bool shrink;     /* shrink a failing run */
+  bool shrink_given;
   struct lab_scenario replay; /* the scenario of --replay, to which lab.base points; else empty */
   const char *replay_file;    /* or NULL */
 

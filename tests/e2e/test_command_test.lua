@@ -48,6 +48,29 @@ end
 
 local TestOptions = suite.case "TestTestOptions"
 
+function TestOptions.test_abbreviations_of_the_first_release()
+  assert_status(run("--w", "echo", "--j", "1", "--st", scratch.script(ECHO)), 0)
+end
+
+function TestOptions.test_no_output_overwrites_the_script()
+  local script = scratch.script(ECHO)
+  for _, option in ipairs { "--json", "--junit", "--report", "--diagram" } do
+    suite.assert_words(run(option, "/." .. script, script).stderr_text, "would be overwritten")
+  end
+  lu.assertEquals(scratch.read(script), ECHO)
+end
+
+function TestOptions.test_stdin_by_its_path()
+  local args = { "test", quick("--seed", "1", "--keep", scratch.folder(), "/dev/stdin") }
+  local p = process.run({ file = maelstrom.binary, args = args }, WRONG_ECHO, 60)
+  suite.assert_words(table.concat(p.lines, "\n"), "Made smaller", "/scenario.json -\n")
+  lu.assertEquals(process.run({ file = maelstrom.binary, args = args }, ECHO, 60).exit_code, 0)
+end
+
+function TestOptions.test_the_advice_respects_no_shrink()
+  suite.assert_words(run("--no-shrink", scratch.script(ECHO)).text, "--nemesis partition --no-shrink ")
+end
+
 function TestOptions.test_help()
   for _, option in ipairs { "--help", "-h" } do
     local p = run(option)
@@ -119,6 +142,7 @@ function TestOptions.test_values_that_make_no_sense()
     { "--max-txn-length", "1.5", "integer" },
     { "--max-writes-per-key", "", "integer" },
     { "--seq-kv-window", "0", "from 1" },
+    { "--lww-kv-merge", "no", "never" },
     { "--lww-kv-merge", "0", "above 0" },
     { "--rpc-timeout", "0", "above 0" },
     { "--late-reply", "nan", "seconds" },
@@ -333,6 +357,8 @@ function TestCampaign.test_all_valid()
   local p = run("--seeds", "40", "--time-limit", "3", "--nemesis", "partition,pause", scratch.script(ECHO))
   assert_status(p, 0)
   suite.assert_words(p.text, "40 seeds: 40 valid; 2 run twice, with equal traces\n", " of virtual time in ", "VALID: all seeds")
+  suite.assert_no_words(p.text, "No run had faults")
+  suite.assert_words(run("--seeds", "2", scratch.script(ECHO)).text, "No run had faults: add --nemesis partition\n")
   lu.assertEquals(p.stderr_text, "")
 end
 

@@ -28,6 +28,7 @@ struct lab_campaign {
   const char *json;    /* path of the result as JSON; NULL = none */
   const char *junit;   /* likewise, as JUnit's XML */
   bool shrink;         /* shrink the shortest failure (lab/shrink/shrink.h) */
+  bool shrink_given;   /* the command has --shrink or --no-shrink */
   bool replays;        /* the run replays a scenario, so its command needs no seed */
   bool real_time;      /* runs do not repeat */
   FILE *out;

@@ -169,7 +169,7 @@ void lab_replay_command(const struct lab_campaign *c, const char *file, struct b
     buf_append_char(out, ' ');
   }
   buf_append_slice(out, c->node_options);
-  lab_quote(base->script, out);
+  lab_quote(strcmp(base->script, "/dev/stdin") == 0 ? "-" : base->script, out);
   for (int i = 0; i < base->argc; i++) {
     buf_append_str(out, i == 0 ? " -- " : " ");
     lab_quote(base->argv[i], out);
@@ -205,7 +205,11 @@ static void write_advice(const struct lab_campaign *c, struct buf *out)
   const struct lab_config *base = &c->options->base;
   if (!c->swarm && !c->replays && base->fault_count == 0 && base->view == NULL && base->until_ns == 0) {
     buf_append_str(out, ": but one run without faults says little. To look harder: ");
-    write_command(c, c->real_time ? " --seeds 20 --jobs 20 --nemesis partition" : " --seeds 100 --nemesis partition --shrink", out);
+    write_command(c,
+                  c->real_time      ? " --seeds 20 --jobs 20 --nemesis partition"
+                  : c->shrink_given ? " --seeds 100 --nemesis partition"
+                                    : " --seeds 100 --nemesis partition --shrink",
+                  out);
   } else if (base->program != NULL && !c->swarm && !c->replays && base->view == NULL && base->until_ns == 0) {
     buf_append_str(out, ": but faults are drawn at random, and one run can miss a bug. To look harder: ");
     write_command(c, " --test-count 20", out);
