@@ -4,6 +4,7 @@ local check = require "vortex.check"
 local core = require "vortex.core"
 local key_pool = require "vortex.workload.key_pool"
 local lab_support = require "support.lab"
+local stored = require "support.stored"
 
 local T = {}
 
@@ -188,7 +189,7 @@ local function judge(ops, opts)
     rows[#rows + 1] = { process, "invoke", f, value }
     rows[#rows + 1] = { process, outcome, f, value }
   end
-  return lab_support.new().trial.judge("kafka", lab_support.events(rows), opts)
+  return stored.judge("kafka", lab_support.events(rows), opts)
 end
 
 local function send(process, key, offset, value, outcome)
@@ -303,7 +304,7 @@ function T.test_the_story_of_a_circle()
     { 0, "ok", "txn", array { step("send", "x", 1), step("poll", "y", 2) } },
     { 1, "ok", "txn", array { step("poll", "x", 1), step("send", "y", 2) } },
   }
-  local result = lab_support.new().trial.judge("kafka", lab_support.events(rows))
+  local result = stored.judge("kafka", lab_support.events(rows))
   lu.assertEquals(result.kind, "G1c")
   lu.assertStrContains(result.text, "process 1 polled message 1 of key x, which process 0 sent")
   lu.assertStrContains(result.text, "process 0 polled message 2 of key y, which process 1 sent")
@@ -312,7 +313,7 @@ function T.test_the_story_of_a_circle()
   table.remove(rows, 4)
   table.insert(rows, 3, { 2, "ok", "poll", array { step("poll", "y", 2) } })
   rows[5][4] = array { step("send", "x", 1) }
-  result = lab_support.new().trial.judge("kafka", lab_support.events(rows))
+  result = stored.judge("kafka", lab_support.events(rows))
   lu.assertEquals(result.kind, "G1c-realtime")
   lu.assertStrContains(result.text, "process 0 began after process 2 had ended")
 end
@@ -416,7 +417,7 @@ function T.test_a_refused_send_that_happened()
     { 1, "ok", "poll", poll(1, "x", at(0, 5))[4] },
   }
   local function verdict(opts)
-    return lab_support.new().trial.judge("kafka", lab_support.events(rows), opts)
+    return stored.judge("kafka", lab_support.events(rows), opts)
   end
   lu.assertEquals(verdict().valid, true)
   lu.assertStrContains(verdict().text, "warning: aborted read: message 5 at offset 0 of key x: process 1 polled it")
@@ -435,7 +436,7 @@ end
 function T.test_what_never_ended_may_have_happened()
   local rows = { { 0, "invoke", "send", array { array { "send", "x", 5 } } }, { 1, "invoke", "poll", array { array { "poll" } } } }
   rows[3] = { 1, "ok", "poll", poll(1, "x", at(0, 5))[4] }
-  lu.assertEquals(lab_support.new().trial.judge("kafka", lab_support.events(rows)).valid, true)
+  lu.assertEquals(stored.judge("kafka", lab_support.events(rows)).valid, true)
 end
 
 function T.test_malformed_histories()

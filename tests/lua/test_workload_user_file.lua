@@ -3,6 +3,7 @@ local lu = require "luaunit"
 local core = require "vortex.core"
 local user_file = require "vortex.workload.user_file"
 local lab_support = require "support.lab"
+local stored = require "support.stored"
 
 local T = {}
 
@@ -153,14 +154,14 @@ function T.test_a_small_workload_needs_little()
     lu.assertEquals(lab:next(0), { type = "add", value = 5 })
     lab:fail(0, 13)
     lu.assertEquals(lab:last().type, "info")
-    lu.assertEquals(lab.trial.judge(name, lab:history()).valid, true)
+    lu.assertEquals(stored.judge(name, lab:history()).valid, true)
     lu.assertEquals(lab:next(0), { type = "list", value = { 1, 2 } })
     lab:answer(0, { type = "list_ok" })
     local verdict = lab:verdict()
     lu.assertEquals(verdict.valid, false)
     lu.assertEquals(verdict.reason, "too much")
     lu.assertNil(lab:next(0)) -- there is nothing more to do
-    local judged = lab.trial.judge(name, lab:history())
+    local judged = stored.judge(name, lab:history())
     lu.assertEquals({ judged.valid, judged.reason }, { false, "too much" })
   end)
 end
