@@ -192,6 +192,9 @@ void lab_summary_write(const struct lab_summary *s, const struct lab_campaign *c
   if (s->virtual_ns > 0) {
     write_speed(s, out);
   }
+  if (status == LAB_EXIT_VALID && c->options->base.fault_count == 0) {
+    buf_append_str(out, "No run had faults: add --nemesis partition\n");
+  }
   write_coverage(s, out);
   if (s->warned > 0) {
     buf_printf(out, "warning: %.*s (seed %" PRIu64 "; %" PRIu64 " of %" PRIu64 " runs have warnings)\n", (int)s->warning.len,
@@ -201,9 +204,6 @@ void lab_summary_write(const struct lab_summary *s, const struct lab_campaign *c
     buf_append_str(out, "Interrupted: this is what was found so far.\n");
   }
   write_verdict(s, status, out);
-  if (status == LAB_EXIT_VALID && c->options->base.fault_count == 0) {
-    buf_append_str(out, "No run had faults: add --nemesis partition\n");
-  }
   if (s->finding_count > 0 && (status == LAB_EXIT_INVALID || status == LAB_EXIT_UNKNOWN)) {
     buf_append_str(out, "To see it again:\n");
     lab_campaign_command(c, s->has_shortest ? s->shortest_seed : s->findings[0].seed, !s->has_shortest && s->findings[0].twice, out);
