@@ -476,20 +476,4 @@ function M.history_text(form, part)
   return require("vortex.lab." .. form).text(table.move(history, part * PART_EVENTS + 1, (part + 1) * PART_EVENTS, 1, {}))
 end
 
---- Checks a history from another source with the workload's own checker.
----@param name string
----@param events vortex.Event[]
----@param opts? { failed?: "dropped"|"observed", strict?: boolean, consistency_models?: string }
----@return { valid: vortex.Validity, kind: string?, reason: string, text: string }
-function M.judge(name, events, opts)
-  local result = verdict.check(workloads.find(name), opts or {}, events)
-  local lines = verdict.explain(result.problems, {}, result.warnings)
-  for _, line in ipairs(run_summary.operations(run_summary.count(events))) do
-    lines[#lines + 1] = line
-  end
-  run_summary.findings(result, lines)
-  local reason, text = core.escape(result.reason), format.text(lines)
-  return { valid = result.valid, kind = result.kind, reason = reason, events = result.events, text = text }
-end
-
 return M
