@@ -170,6 +170,14 @@ if "type" in body and not init: send(me, end=" dropped\r\n", msg_id="text", inne
 if not init: msg = body["inner"]; body = msg["body"] ]])
 end
 
+function TestHabits.test_verdicts_that_differ_from_maelstroms_say_so()
+  local zeros = echo_node "if not init: body['txn'] = [[f, key, value or 0] for f, key, value in body['txn']]"
+  local options = "-w txn-rw-register --max-txn-length 1 --rate 20 --consistency-models read-uncommitted "
+  suite.assert_words(test(1, ECHO .. options .. zeros), "garbage-read", "Maelstrom takes such a value")
+  local tired = echo_node "if init: began = time.time()\nif time.time() > began + 5: continue"
+  suite.assert_words(test(1, ECHO .. "--nemesis partition " .. tired), "Maelstrom does not check that nodes recover")
+end
+
 function TestHabits.test_a_flood_ends_the_run()
   local node = echo_node "while not init: print((json.dumps({'src': me, 'dest': me, 'body': {}}) + '\\n') * 100, end='')"
   suite.assert_words(test(2, ECHO .. node), "UNKNOWN: n", " wrote 50000 lines within a second")

@@ -421,12 +421,15 @@ local function excuse_full(test, full, problems)
 end
 
 -- Adds what concerns processes: the state of the machine, and where Maelstrom would judge otherwise.
-local function consider_programs(programs, problems, warnings)
+local function consider_programs(workload, programs, problems, warnings)
   if programs.slow_start then
     warnings[#warnings + 1] = "init took more than 10 s; Maelstrom does not wait so long"
   end
   if #problems == 1 and problems[1].kind == "no-answer" then
     table.insert(problems[1].lines, "Maelstrom does not check that nodes recover, and would call this run valid")
+  end
+  if #problems == 1 and problems[1].kind == "garbage-read" and workload.name == "txn-rw-register" then
+    table.insert(problems[1].lines, "Maelstrom takes such a value for a first one, and lets it pass. An unwritten key reads as null")
   end
   if programs.overload then
     for _, entry in ipairs(problems) do
@@ -463,7 +466,7 @@ function M.give(workload, test, history, malformed, facts)
   end
   problems = facts.full and excuse_full(test, facts.full, problems) or problems
   if facts.programs then
-    consider_programs(facts.programs, problems, warnings)
+    consider_programs(workload, facts.programs, problems, warnings)
   end
   local refused = malformed_replies(malformed, test, facts)
   local remarks = apply_strict(test, problems, refused)
