@@ -709,3 +709,11 @@ function TestOptions.test_library_from_a_folder()
   lu.assertEquals(p.lines, {})
   suite.assert_words(p.stderr_text, "from the folder", "and more", "cannot be judged")
 end
+
+function TestNotations.test_an_operation_in_another_form_is_not_skipped()
+  local log = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\nINFO jepsen.util - "
+  assert_invalid("lin-kv", log .. "0 ok read 2", { "read of 2" }, "log")
+  for _, line in ipairs { "0 :ok:read 2", "0\u{a0}:ok\u{a0}:read\u{a0}2", "{:process 0, :type :ok, :f :read, :value 2}" } do
+    assert_refused(store(log .. line, "log"), ":4:")
+  end
+end

@@ -23,6 +23,11 @@ static struct slice next_word(struct slice word, const char *end)
   return slice_of(begin, (size_t)(at - begin));
 }
 
+static bool has(struct slice text, const char *part)
+{
+  return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
+}
+
 static bool is_keyword(struct slice word)
 {
   return word.len > 1 && word.ptr[0] == ':';
@@ -47,8 +52,7 @@ static bool is_type(struct slice word)
 /* Whether Clojure data begins here, as in the options and results that a log has too. */
 static bool begins_data(struct slice word)
 {
-  return !is_process(word) &&
-         (is_keyword(word) || memmem(word.ptr, word.len, "{:", 2) != NULL || memmem(word.ptr, word.len, "[:", 2) != NULL);
+  return !is_process(word) && (is_keyword(word) || has(word, "{:") || has(word, "[:"));
 }
 
 /* Whether the word may be the last one before a message: a separator, or the name of a logger. */
@@ -57,19 +61,53 @@ static bool ends_prefix(struct slice word)
   return memchr("-:]|", word.ptr[word.len - 1], 4) != NULL || memchr(word.ptr, '.', word.len) != NULL;
 }
 
+/* The next run of digits and small letters. */
+static struct slice next_name(struct slice name, const char *end)
+{
+  const char *at = name.ptr + name.len;
+  size_t len = 0;
+  for (; at < end; at++) {
+    if (is_digit(*at) || (*at >= 'a' && *at <= 'z')) {
+      len++;
+    } else if (len > 0) {
+      break;
+    }
+  }
+  return slice_of(at - len, len);
+}
+
+/* An operation in a form that Jepsen does not log: without its colons or blanks, or as a map. A map at the start of a line is a part of
+ * the printed results. */
+static bool is_other_form(struct slice message, bool has_prefix)
+{
+  if (message.ptr[0] == '{') {
+    return has_prefix && has(message, ":type :") && has(message, ":process ") && !has(message, ":valid?");
+  }
+  const char *end = message.ptr + message.len;
+  struct slice process = next_name(slice_of(message.ptr, 0), end);
+  struct slice type = next_name(process, end);
+  struct slice f = next_name(type, end);
+  return is_digit(message.ptr[0]) && is_process(process) && is_type(type) &&
+         (f.ptr[-1] == ':' || slice_equal(f, SLICE("read")) || slice_equal(f, SLICE("write")) || slice_equal(f, SLICE("cas")));
+}
+
 const char *log_line_operation(struct slice line)
 {
   const char *end = line.ptr + line.len;
   struct slice process = next_word(slice_of(line.ptr, 0), end);
+  const char *first = process.ptr;
   bool begins_message = true;
   bool is_in_data = false;
-  for (struct slice type = next_word(process, end); type.len > 0;) {
+  for (struct slice type = next_word(process, end); process.len > 0;) {
+    if (begins_message && !is_in_data && is_other_form(slice_of(process.ptr, (size_t)(end - process.ptr)), process.ptr != first)) {
+      return process.ptr;
+    }
     struct slice f = next_word(type, end);
     bool has_tab = type.ptr[-1] == '\t';
     is_in_data = is_in_data || begins_data(process);
     int signs = is_process(process) + has_tab + is_keyword(type) + is_type(type) + is_keyword(f);
     int needed = has_tab || begins_message ? 3 : 4; /* more within a sentence: "waiting for 3 :ok replies" */
-    if (signs >= needed && !is_process(type) && (has_tab || !is_in_data)) {
+    if (type.len > 0 && signs >= needed && !is_process(type) && (has_tab || !is_in_data)) {
       return process.ptr;
     }
     begins_message = ends_prefix(process);
