@@ -451,7 +451,8 @@ static bool take_script(struct test_options *o, int argc, char **argv, int at)
   keep_words(o, argv, at - raw, argc);
   const char *slash = o->bin != NULL ? strrchr(o->bin, '/') : NULL;
   const char *program = slash != NULL ? slash + 1 : o->bin;
-  if (o->bin != NULL && strcmp(program, "vortex-lua") != 0) {
+  bool node_options = at < argc && argv[at][0] == '-' && argv[at][1] != '\0' && access(argv[at], F_OK) != 0; /* they need a process */
+  if (o->bin != NULL && (strcmp(program, "vortex-lua") != 0 || node_options)) {
     base->script = o->bin;
   } else if (at < argc) {
     base->script = argv[at++];

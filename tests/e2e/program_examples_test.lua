@@ -2,10 +2,11 @@
 local lu = require "luaunit"
 local uv = require "luv"
 
+local maelstrom = require "support.maelstrom"
 local suite = require "support.suite"
 local trial = require "support.trial"
 
-local EXAMPLES = require("support.maelstrom").root .. "/examples/"
+local EXAMPLES = maelstrom.root .. "/examples/"
 
 local TestExamples = suite.case "TestExamples"
 
@@ -26,6 +27,11 @@ for name in uv.fs_scandir_next, uv.fs_scandir(EXAMPLES) do
       lu.assertAlmostEquals(messages_per_operation(name, options .. " --process"), inside, inside * 0.05)
     end
   end
+end
+
+function TestExamples.test_options_of_the_node_make_processes()
+  local p = trial.command { "test", "-w", "echo", "--bin", maelstrom.binary, "--", "--check=echo", EXAMPLES .. "echo.lua" }
+  suite.assert_words(p.text, "processes on virtual time", "\nVALID")
 end
 
 function TestExamples.test_a_raft_log_outlasts_kills()
