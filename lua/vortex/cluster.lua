@@ -30,7 +30,7 @@ local ASKED_EVERY = 4 -- checks between two status requests to all members, whil
 local HAND_OVER_TIMEOUT = 1.0 -- seconds for each group, at shutdown
 local SURVEY_TIMEOUT = 0.5 -- seconds for the other members to report their status
 local FAREWELLS = 4 -- consecutive checks that do not find this member in the list, until it ends
-local LATE = 40 -- checks until a new member that did not catch up is tried again
+local LATE = 40 -- checks until a new member that has twice failed to catch up is tried again
 local FULL = 4 -- consecutive checks with a full log, until leadership is transferred
 local VERSION_BITS = 20 -- for a count of membership changes; the bits above identify the cluster (cluster/membership.h)
 local VERSION_MASK = (1 << VERSION_BITS) - 1
@@ -260,6 +260,7 @@ end
 
 -- Members that did not catch up in time: late[group][id] is the number of checks until the next try.
 local late = {}
+local failed = {} -- failed[group][id] = true after a first failure, which costs no delay: an election or a slow first write may cause it
 
 local function wait_for_late(one)
   local waiting = {}
@@ -311,7 +312,8 @@ local function reconcile_voters(one, peers)
   core.spawn(function()
     changing[one] = true
     if not one.group:try_change { voters = wanted } and new then
-      late[one][new] = LATE
+      failed[one] = failed[one] or {}
+      late[one][new], failed[one][new] = failed[one][new] and LATE, true
     end
     changing[one] = nil
   end)
@@ -453,7 +455,7 @@ local function add(msg, joins)
       core.error(MALFORMED, ("address: %s listens at %s"):format(other, address))
     end
   end
-  log_request(msg, (members[id] and "to move %s to %s" or "to add %s at %s"):format(id, address))
+  log_request(msg, ((members[id] or address) ~= address and "to move %s to %s" or "to add %s at %s"):format(id, address))
   group:propose { kind = "add", id = id, address = address }
   return members[id] == nil
 end

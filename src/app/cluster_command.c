@@ -64,8 +64,8 @@ static const struct option_row rows[] = {
              "add and remove print their progress and the next step. They wait until the change is done, or needs you.\n"
              "\n"
              "Options:"},
-    {"--no-wait", NULL, option_flag, AT(no_wait), .help = "add and remove return as soon as the change is accepted"},
-    {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns),
+    {"--no-wait", NULL, option_flag, AT(no_wait), .added = true, .help = "add and remove return as soon as the change is accepted"},
+    {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns), .added = true,
      .help = "how long they wait; the change goes on afterwards (default: 60)"},
     {.help = "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE  as for vortex-lua call, if the cluster has TLS\n"
              "\n"

@@ -9,7 +9,7 @@
 #include "lab/run/print.h"
 #include "json/iter.h"
 
-#define TRIES 3 /* of a request whose outcome is unknown; repeating it does no harm */
+#define TRIES 3 /* of a request that times out or finds the cluster busy; repeating it does no harm */
 
 static bool has_field(const struct buf *reply, struct slice key, struct slice json)
 {
@@ -39,7 +39,7 @@ bool join_cluster(struct join *j, struct cluster_config *config, const struct ad
   bool is_unknown = false;
   for (int i = 0; is_unlisted && i < TRIES; i++) {
     good = j->has_added = ask(j, &config->tls, "join", fields.data, &reply);
-    if (!has_field(&reply, SLICE("code"), SLICE("0"))) {
+    if (!has_field(&reply, SLICE("code"), SLICE("0")) && !has_field(&reply, SLICE("code"), SLICE("11"))) {
       break;
     }
     is_unknown = true;
@@ -52,7 +52,7 @@ bool join_cluster(struct join *j, struct cluster_config *config, const struct ad
     config->must_stay = &j->must_stay;
   } else {
     lab_print(stderr, "vortex-lua: --join: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
-    if (is_unknown || (is_unlisted && has_field(&reply, SLICE("code"), SLICE("11")))) {
+    if (is_unknown) {
       lab_print(stderr, "vortex-lua: %s may be on the member list: start it again, or see vortex-lua cluster status", config->node);
     } else if (is_unlisted && has_field(&reply, SLICE("code"), SLICE("12"))) {
       lab_print(stderr, "vortex-lua: from another machine, it has to be added on one of the cluster's first: vortex-lua cluster add");

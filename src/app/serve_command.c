@@ -172,7 +172,7 @@ static const struct option_row rows[] = {
      .help = "accept connections from other machines without TLS: for a trusted network"},
     {"--skip", "GROUP:ENTRY", parse_skip, AT(skips),
      .help = "leave out an entry of a Raft group's log that no member can apply: give it to all of them"},
-    {"--lone-wait", "SECONDS", option_seconds, AT(config.lone_wait_ns),
+    {"--lone-wait", "SECONDS", option_seconds, AT(config.lone_wait_ns), .added = true,
      .help = "a member that has always been alone listens this long before it serves: if its folder was\n"
              "lost, its former members call (default: 3)"},
     {"--log-level", "LEVEL", options_log_level, AT(common.log_level), .help = "debug, info, warn or error (default: info)"},
