@@ -27,6 +27,8 @@ target_compile_definitions(vortex_options INTERFACE _GNU_SOURCE)
 target_compile_options(vortex_options INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition -Wpointer-arith -Wwrite-strings
   -Wundef -Wvla -Wformat=2 -Wno-format-nonliteral $<$<BOOL:${VORTEX_WERROR}>:-Werror> -fno-strict-aliasing -fno-omit-frame-pointer)
+# As a part of a project that has no build type.
+target_compile_options(vortex_options INTERFACE "$<$<STREQUAL:$<CONFIG>,>:-O3>")
 # Code for a fixed address is a few per cent faster, and the simulator needs it anyway (see module lab in the top CMakeLists.txt). Sanitizers
 # choose for themselves.
 if(CMAKE_SYSTEM_NAME STREQUAL Linux AND NOT VORTEX_SANITIZE)

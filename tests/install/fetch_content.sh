@@ -6,6 +6,8 @@ set -eu
 
 cp -R "$here/consumer" .
 cmake -G Ninja -S consumer -B build -DCMAKE_BUILD_TYPE= -DURL="file://$top" -DCOMMIT="$(git -C "$top" rev-parse HEAD)"
+expect 0 ' -O3 ' ninja -C build -t commands vortex-lua
+cmake build -DCMAKE_BUILD_TYPE=None # builds sooner
 cmake --build build
 expect 0 ' 0 tests failed out of 1$' ctest --test-dir build --output-on-failure
 cmake --install build --prefix installed
