@@ -8,6 +8,9 @@ permissions:
   contents: read
 
 jobs:
+  check:
+    uses: ./.github/workflows/ci.yml
+
   build:
     runs-on: ubuntu-latest
     # The oldest supported system, whose package installs on the newer one, too. The tests mount file systems.
@@ -36,7 +39,7 @@ jobs:
           path: build/files
 
   publish:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-latest
     permissions:
       contents: write

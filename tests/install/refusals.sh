@@ -24,6 +24,7 @@ expect 1 "not 'newest'" scripts/rockspec . newest
 expect 0 '^git\+file:///a "b\\ &.v1\.2\.3$' lua5.4 -e "dofile '$(scripts/rockspec 'file:///a "b\ &' 1.2.3)' print(source.url, source.tag)"
 
 expect 1 "has the version $version, not 0.0.0" scripts/release 0.0.0
+expect 1 'is not from a release' scripts/release "$version" examples
 git tag -f "v$version"
 printf '## [Unreleased]\n\n## [0.0.0]\n\nOld news.\n' >CHANGELOG.md
 expect 1 'not committed' scripts/release "$version"
