@@ -130,7 +130,7 @@ static bool is_program(const char *path)
     return false;
   }
   if (strncmp(head, "#!", 2) == 0) {
-    return fnmatch("*lua*([!/ ])?( *)", head, FNM_EXTMATCH) != 0;
+    return fnmatch("*@(lua|vortex)*([!/ ])?( *)", head, FNM_EXTMATCH) != 0;
   }
   return is_elf(head) || fnmatch("*.@(py|js|mjs|ts|rb|go|rs|c|sh|jar|java|clj|exs|exe)", path, FNM_EXTMATCH) == 0;
 }
