@@ -38,7 +38,7 @@ struct process {
   struct list link;
   struct process_set *set;
   struct process_start start;
-  pid_t pid;       /* also of its process group */
+  pid_t pid;       /* also of its session and process group */
   int pipes[3][2]; /* by descriptor. Both ends stay open here: no SIGPIPE, and the tracer can look at the program's end */
   struct buf input;
   size_t written;       /* bytes of `input` */
@@ -63,6 +63,9 @@ void process_read_proc(pid_t pid, const char *name, char *text, size_t size);
 /* waitpid for processes and threads, which no signal interrupts. */
 pid_t process_waitpid(pid_t pid, int *status, int options);
 
+/* Signals all process groups of a session: timeout(1) and shells with job control make their own. After SIGKILL, waits for our children. */
+void process_signal_session(pid_t session, int signal);
+
 /* Creates the pipes and the process. After a failure, process_kill frees them. */
 bool spawn_program(struct process *p, struct buf *why);
 
@@ -70,7 +73,7 @@ bool spawn_program(struct process *p, struct buf *why);
 void spawn_close_from(int first);
 
 bool janitor_start(struct janitor *j, const char *folder);
-void janitor_tell(const struct janitor *j, pid_t group); /* a process group to kill; negative: to forget */
+void janitor_tell(const struct janitor *j, pid_t session); /* a session to kill; negative: to forget */
 void janitor_finish(struct janitor *j);
 
 /* In the child, right before exec. Returns NULL, or the name of the call that failed with errno. */

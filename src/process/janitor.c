@@ -5,6 +5,7 @@
 #include <ftw.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -20,25 +21,37 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
   return remove(path);
 }
 
+/* A program may leave folders without the permission to write, as Go does in its cache of modules. */
+static int unlock_folder(const char *path, const struct stat *status, int kind, struct FTW *place)
+{
+  (void)status;
+  (void)place;
+  if (kind == FTW_D || kind == FTW_DNR) {
+    chmod(path, S_IRWXU);
+  }
+  return 0;
+}
+
 static _Noreturn void serve(const char *folder)
 {
-  pid_t *groups = NULL;
+  pid_t *sessions = NULL;
   size_t count = 0, cap = 0;
-  for (pid_t group; read(STDIN_FILENO, &group, sizeof group) == sizeof group;) {
+  for (pid_t session; read(STDIN_FILENO, &session, sizeof session) == sizeof session;) {
     for (size_t i = 0; i < count; i++) {
-      if (groups[i] == -group) {
-        groups[i] = groups[--count];
+      if (sessions[i] == -session) {
+        sessions[i] = sessions[--count];
       }
     }
-    if (group > 0) {
-      groups = memory_grow(groups, &cap, count + 1, sizeof *groups);
-      groups[count++] = group;
+    if (session > 0) {
+      sessions = memory_grow(sessions, &cap, count + 1, sizeof *sessions);
+      sessions[count++] = session;
     }
   }
   for (size_t i = 0; i < count; i++) {
-    kill(-groups[i], SIGKILL);
+    process_signal_session(sessions[i], SIGKILL);
   }
   for (int i = 0; i < REMOVE_TRIES && nftw(folder, remove_entry, 16, FTW_DEPTH | FTW_PHYS) != 0; i++) {
+    nftw(folder, unlock_folder, 16, FTW_PHYS);
     poll(NULL, 0, 20);
   }
   _exit(0);
@@ -67,9 +80,9 @@ bool janitor_start(struct janitor *j, const char *folder)
   return j->pid > 0;
 }
 
-void janitor_tell(const struct janitor *j, pid_t group)
+void janitor_tell(const struct janitor *j, pid_t session)
 {
-  while (write(j->fd, &group, sizeof group) < 0 && errno == EINTR) {
+  while (write(j->fd, &session, sizeof session) < 0 && errno == EINTR) {
   }
 }
 

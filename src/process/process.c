@@ -1,5 +1,6 @@
 /* Sets of processes, their pipes and their lines. No pipe ever blocks us: input waits in a queue, and output is always drained, since a
  * program that logs every message would otherwise stop. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -41,6 +42,30 @@ void process_read_proc(pid_t pid, const char *name, char *text, size_t size)
     close(fd);
   }
   text[len > 0 ? len : 0] = '\0';
+}
+
+static void signal_group(pid_t group, int signal)
+{
+  kill(-group, signal);
+  while (signal == SIGKILL && process_waitpid(-group, NULL, 0) > 0) {
+  }
+}
+
+void process_signal_session(pid_t session, int signal)
+{
+  signal_group(session, signal);
+  DIR *all = opendir("/proc");
+  if (all == NULL) {
+    return;
+  }
+  for (const struct dirent *entry; (entry = readdir(all)) != NULL;) {
+    pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+    pid_t group = pid > 0 && getsid(pid) == session ? getpgid(pid) : 0;
+    if (group > 1 && group != session) {
+      signal_group(group, signal);
+    }
+  }
+  closedir(all);
 }
 
 /* ---- lines ---- */
@@ -124,6 +149,7 @@ struct process_set *process_set_new(const struct process_program *program, struc
   set->program = program;
   list_init(&set->processes);
   raise_file_limit();
+  signal(SIGCHLD, SIG_DFL);         /* SIG_IGN is inherited, and would hide stops and ends */
   prctl(PR_SET_CHILD_SUBREAPER, 1); /* a container may have no init that waits for orphans */
   sched_getaffinity(0, sizeof set->old_cpus, &set->old_cpus);
   sigprocmask(SIG_BLOCK, NULL, &set->old_signals);
@@ -195,7 +221,7 @@ void process_set_wait(struct process_set *set, uint64_t timeout_ns)
 void process_pause(struct process *p, bool paused)
 {
   if (p->tracer == NULL) {
-    kill(-p->pid, paused ? SIGSTOP : SIGCONT);
+    process_signal_session(p->pid, paused ? SIGSTOP : SIGCONT);
   }
 }
 
@@ -230,8 +256,7 @@ void process_kill(struct process *p)
     } else if (!p->ended) {
       process_waitpid(p->pid, NULL, 0);
     }
-    while (process_waitpid(-p->pid, NULL, 0) > 0) {
-    }
+    (p->set->program->real_time ? process_signal_session : signal_group)(p->pid, SIGKILL); /* a tracer knows all children */
     janitor_tell(&p->set->janitor, -p->pid);
   }
   for (int fd = 0; fd < 3 && p->pipes[fd][0] >= 0; fd++) {

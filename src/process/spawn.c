@@ -57,6 +57,7 @@ static _Noreturn void become_program(const struct process *p, int report_fd)
   janitor_tell(&p->set->janitor, getpid());
   for (int fd = 0; fd < 3; fd++) {
     dup2(p->pipes[fd][fd != STDIN_FILENO], fd);
+    fcntl(fd, F_SETFD, 0); /* if our stdin is closed, the pipe has this number already, and dup2 leaves O_CLOEXEC */
   }
   dup3(report_fd, REPORT_FD, O_CLOEXEC);
   spawn_close_from(REPORT_FD + 1);

@@ -183,6 +183,11 @@ function TestHabits.test_a_flood_ends_the_run()
   suite.assert_words(test(2, ECHO .. node), "UNKNOWN: n", " wrote 50000 lines within a second")
 end
 
+function TestHabits.test_a_log_has_a_higher_limit_than_messages()
+  test(0, ECHO .. "--nodes n1 " .. echo_node "if init: os.write(2, b'x\\n' * 60000)")
+  suite.assert_words(test(2, ECHO .. "--nodes n1 " .. echo_node "while True: os.write(2, b'x\\n' * 100)"), "does a loop write to stderr")
+end
+
 function TestHabits.test_mistakes_with_stdout()
   suite.assert_words(test(1, ECHO .. echo_node "continue"), "did not answer init", "is stdout flushed")
   suite.assert_words(test(1, ECHO .. echo_node "send('c1', end='', type='x'); continue"), 'lacks a newline: {"src"')
@@ -195,6 +200,11 @@ function TestHabits.test_environment_folder_and_arguments()
   local command = "A=1 B=2 " .. maelstrom.binary .. " test " .. ECHO
   suite.assert_words(sh(1, command .. "--env B --env C=0 --env C=3 " .. node .. " node.py"), "[None, '2', '3', True, False]", "--cwd")
   suite.assert_words(sh(1, command .. "--cwd . " .. node), "[None, None, None, True]")
+end
+
+function TestHabits.test_a_script_for_a_renamed_interpreter_is_no_program()
+  scratch.file("service", "#!/opt/bin/vortex\n--" .. scratch.read(maelstrom.root .. "/examples/echo.lua"))
+  suite.assert_no_words(test(0, ECHO .. "service"), "processes on")
 end
 
 function TestHabits.test_refusals()
@@ -234,13 +244,32 @@ function TestMachines.test_an_ordinary_user_in_a_container()
   lu.assertEquals(trace(text), trace(test(0, ECHO .. echo_node "")))
 end
 
+function TestMachines.test_locked_folders_are_removed_and_links_are_not_followed()
+  local command = confined "container"
+  local outside = scratch.folder() .. "/outside"
+  sh(0, "mkdir -m 777 outside && touch outside/file")
+  echo_node(("os.makedirs('a/b/c'); os.symlink('%s', 'a/link'); os.chmod('a/b', 0); os.chmod('a', 0o500)\n"):format(outside)
+    .. "sys.exit(os.getcwd())")
+  lu.assertNil((uv.fs_stat(assert(sh(1, command):match "/tmp/vortex%-nodes%-%w+"))))
+  lu.assertEquals(sh(0, "stat -c %a outside; ls outside"):gsub("%s", ""), "777file")
+end
+
+function TestMachines.test_a_closed_stdin()
+  test(0, ECHO .. echo_node "" .. " <&-")
+end
+
+function TestMachines.test_a_caller_that_ignores_sigchld()
+  local command = "env --ignore-signal=CHLD " .. maelstrom.binary .. " test --real-time "
+  suite.assert_words(sh(1, command .. ECHO .. echo_node "sys.exit(4)"), "it exited with status 4")
+end
+
 function TestMachines.test_without_ptrace()
   suite.assert_words(sh_in_real_time(0, confined "no-ptrace"), "(ptrace: Operation not permitted)", "verdicts work", "on the real clock")
 end
 
 function TestMachines.test_nothing_is_left_behind()
   local folder = scratch.folder()
-  local source = "#!/bin/sh\nread init\nsleep 99 &\necho $! $PWD > $1.new; mv $1.new $1\nwhile :; do :; done\n"
+  local source = "#!/bin/bash\nset -m\nread init\nsleep 99 &\necho $! $PWD > $1.new; mv $1.new $1\nwhile :; do :; done\n"
   local wrapper = scratch.file("wrapper", source, EXECUTABLE)
   local cases = { { "sigint", "--process" }, { "sigkill", "--process" }, { "sigint", "--real-time" }, { "sigkill", "--real-time" } }
   for i, case in ipairs(cases) do
@@ -267,6 +296,12 @@ function TestRealClock.test_kill_and_pause()
   local options = ECHO .. "--real-time --log-stderr --log-net-send --nemesis-interval 0.1 --time-limit 9 --until 2 "
   suite.assert_words(test(2, options .. "--nemesis pause:all " .. node), "n0 pause", "n0 resume", "continued")
   suite.assert_words(test(2, options .. "--nemesis kill:all --diagram a.svg " .. node), "n0 kill", "n0 start", '"init"', "Drawn: a.svg")
+end
+
+function TestRealClock.test_a_child_with_its_own_process_group_is_killed()
+  scratch.file("jobs", "#!/bin/bash\nset -m\nread init\nsleep 99 &\necho child $! >&2\n", EXECUTABLE)
+  local pid = assert(test(1, ECHO .. "--nodes n1 --real-time --bin jobs"):match "child (%d+)")
+  lu.assertNil((uv.fs_readlink("/proc/" .. pid .. "/cwd")))
 end
 
 function TestRealClock.test_a_test_that_falls_behind_is_unknown()

@@ -16,6 +16,8 @@
 #define TAIL_LINE_BYTES 300
 #define ORIGIN_NS       (5 * SIM_MS) /* output is put down to the last input for so long */
 #define FLOOD_LINES     50000        /* of a node in a second. Maelstrom's README gives 60,000 messages for a cluster on 48 cores */
+#define FLOOD_LOG_LINES 500000       /* a log may print a whole state for each message, an element a line */
+#define SLOW_START_NS   (10 * SIM_S) /* a start that fails sooner has not run into a timeout */
 #define PACE_NS         (10 * SIM_MS)
 #define LAG_MAX_NS      (500 * SIM_MS) /* half of the shortest timeout of a client */
 
@@ -28,7 +30,7 @@ struct program_node {
   uint64_t lines[2];       /* by stream */
   bool awaits_init;        /* after a restart. It counts as down until then: many programs take their first line for init */
   uint64_t last_line_ns;
-  uint64_t second, second_lines;
+  uint64_t second[2], second_lines[2];
   uint64_t origin, origin_ns;
   uint64_t starved_ns; /* before the load */
   struct buf end;      /* how it ended by itself; empty = it has not */
@@ -46,11 +48,12 @@ struct program_nodes {
   struct program_node *list;
   struct sim_node **nodes;
   struct buf line, scratch;
-  const char *flooder; /* name of a node that has reached FLOOD_LINES; NULL = none */
+  struct buf flood; /* which node wrote too much; empty = none */
   uint64_t next_id;
   uint64_t real_offset_ns; /* the real clock minus the world's */
-  uint64_t load_ns;        /* its beginning; 0 = not yet */
-  uint64_t lag_ns;         /* the most that the world has been behind since then */
+  bool has_load;
+  uint64_t since_ns; /* the beginning of the load, or else of the run */
+  uint64_t lag_ns;   /* the most that the world has been behind since then */
 };
 
 /* A line that waits for its time. */
@@ -93,13 +96,15 @@ static struct slice first_value(struct slice line)
 }
 
 /* Computing takes no virtual time, so nothing else would end a storm of messages before the memory does. */
-static void check_flood(struct program_node *n)
+static void check_flood(struct program_node *n, enum process_stream stream)
 {
   uint64_t second = n->last_line_ns / SIM_S;
-  n->second_lines = second == n->second ? n->second_lines + 1 : 1;
-  n->second = second;
-  if (n->second_lines == FLOOD_LINES && !n->all->config->program->real_time) {
-    n->all->flooder = sim_node_name(n->sim_node);
+  unsigned most = stream == PROCESS_STDOUT ? FLOOD_LINES : FLOOD_LOG_LINES;
+  n->second_lines[stream] = second == n->second[stream] ? n->second_lines[stream] + 1 : 1;
+  n->second[stream] = second;
+  if (n->second_lines[stream] == most && n->all->flood.len == 0 && !n->all->config->program->real_time) {
+    buf_printf(&n->all->flood, "%s wrote %u lines within a second, and the run was ended: %s without end? --real-time has no such limit",
+               sim_node_name(n->sim_node), most, stream == PROCESS_STDOUT ? "are messages passed on" : "does a loop write to stderr");
     n->all->ended(n->all->arg);
   }
 }
@@ -124,7 +129,7 @@ static void on_line(void *arg, enum process_stream stream, struct slice line, ui
   sim_set_cause(sim, CAUSE_LINE + stream, n->seed, n->lines[stream]++);
   sim_set_origin(sim, at_ns < n->origin_ns + ORIGIN_NS ? n->origin : 0);
   sim_post(sim, n->last_line_ns, emit, o, free);
-  check_flood(n);
+  check_flood(n, stream);
 }
 
 static void report_end(void *arg)
@@ -250,7 +255,8 @@ static void pace(void *arg)
 
 void program_nodes_begin_load(struct program_nodes *all)
 {
-  all->load_ns = sim_now(all->sim);
+  all->has_load = true;
+  all->since_ns = sim_now(all->sim);
   all->lag_ns = 0;
   for (unsigned i = 0; i < all->config->nodes; i++) {
     all->list[i].starved_ns = process_starved_ns(all->list[i].process);
@@ -260,13 +266,12 @@ void program_nodes_begin_load(struct program_nodes *all)
 bool program_nodes_overloaded(const struct program_nodes *all, struct buf *out)
 {
   static const char busy[] = "the machine was too busy for the real clock (lower --jobs or --rate)";
-  if (all->flooder != NULL) {
-    buf_printf(
-        out, "%s wrote %d lines within a second, and the run was ended: are messages passed on without end? --real-time has no such limit",
-        all->flooder, FLOOD_LINES);
+  if (all->flood.len > 0) {
+    buf_append_slice(out, buf_slice(&all->flood));
     return true;
   }
-  if (!all->config->program->real_time || all->load_ns == 0) {
+  uint64_t passed_ns = sim_now(all->sim) - all->since_ns;
+  if (!all->config->program->real_time || (!all->has_load && passed_ns < SLOW_START_NS)) {
     return false;
   }
   if (all->lag_ns > LAG_MAX_NS) {
@@ -275,7 +280,7 @@ bool program_nodes_overloaded(const struct program_nodes *all, struct buf *out)
   }
   for (unsigned i = 0; i < all->config->nodes; i++) {
     const struct program_node *n = &all->list[i];
-    if (n->process != NULL && process_starved_ns(n->process) > n->starved_ns + LAG_MAX_NS + (sim_now(all->sim) - all->load_ns) / 2) {
+    if (n->process != NULL && process_starved_ns(n->process) > n->starved_ns + LAG_MAX_NS + passed_ns / 2) {
       buf_printf(out, "%s: %s waited for a processor for more than half of the time", busy, sim_node_name(n->sim_node));
       return true;
     }
@@ -296,6 +301,7 @@ struct program_nodes *program_nodes_new(struct sim *sim, const struct lab_config
       .arg = arg,
       .list = memory_zeroed(config->nodes, sizeof *all->list),
       .nodes = memory_zeroed(config->nodes, sizeof *all->nodes),
+      .since_ns = sim_now(sim),
       .real_offset_ns = process_clock_ns() - sim_now(sim),
   };
   all->set = process_set_new(config->program, &all->start_error);
@@ -322,6 +328,7 @@ void program_nodes_free(struct program_nodes *all)
   }
   process_set_free(all->set);
   buf_free(&all->start_error);
+  buf_free(&all->flood);
   buf_free(&all->line);
   buf_free(&all->scratch);
   free(all->list);
