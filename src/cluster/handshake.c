@@ -178,7 +178,8 @@ static enum handshake accept_stranger(struct link *l, const struct hello *h, con
     return admit(l, h, why);
   }
   const struct hello *self = &p->config.identity->self;
-  if (p->config.stranger != NULL && strcmp(h->cluster, self->cluster) == 0 && strcmp(h->to, self->from) == 0) {
+  bool is_client = l->stream.tls != NULL && !tls_link_may_serve(l->stream.tls);
+  if (p->config.stranger != NULL && !is_client && strcmp(h->cluster, self->cluster) == 0 && strcmp(h->to, self->from) == 0) {
     p->config.stranger(p->config.arg, h, l->host);
   }
   *why = NO_MEMBER;

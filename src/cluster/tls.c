@@ -37,6 +37,7 @@
   X(SSL_get_error)                                                                                                                         \
   X(SSL_get_verify_result)                                                                                                                 \
   X(SSL_get1_peer_certificate)                                                                                                             \
+  X(X509_get_extended_key_usage)                                                                                                           \
   X(X509_free)                                                                                                                             \
   X(X509_get_ext_d2i)                                                                                                                      \
   X(X509_get_subject_name)                                                                                                                 \
@@ -385,6 +386,15 @@ void tls_link_subject(const struct tls_link *l, struct buf *out)
     t->X509_free(cert);
   }
   buf_append_str(out, subject);
+}
+
+bool tls_link_may_serve(const struct tls_link *l)
+{
+  const struct tls *t = l->tls;
+  X509 *cert = t->SSL_get1_peer_certificate(l->ssl);
+  bool may = cert != NULL && (t->X509_get_extended_key_usage(cert) & XKU_SSL_SERVER) != 0; /* no extension: all bits are set */
+  t->X509_free(cert);
+  return may;
 }
 
 bool tls_link_names(struct tls_link *l, const char *id)

@@ -50,6 +50,9 @@ bool tls_link_is_open(const struct tls_link *l);
  * not, tls_link_why() says whose certificate it is. */
 bool tls_link_names(struct tls_link *l, const char *id);
 
+/* Whether the other end's certificate is good for a server, as every member's is. */
+bool tls_link_may_serve(const struct tls_link *l);
+
 /* Appends the subject of the other end's certificate: "/CN=admin". */
 void tls_link_subject(const struct tls_link *l, struct buf *out);
 

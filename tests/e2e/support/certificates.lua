@@ -1,4 +1,4 @@
---- Certificates made by the command openssl, as docs/operating.md makes them.
+--- Certificates made by the command openssl. Each is good for a member and for a client.
 local lu = require "luaunit"
 
 local scratch = require "support.scratch"
