@@ -444,11 +444,11 @@ local function add(msg, joins)
   end
   local members = current_members()
   must_be_founded { members = members }
-  if joins and members[id] and members[id] ~= address then
+  local peer = core.decode(host.describe()).peers[id]
+  if joins and members[id] and (members[id] ~= address or (has(leaving, id) and peer and peer.connected)) then
     core.error(PRECONDITION, ("there is a member %s already, at %s: take another id, or move it by `vortex-lua cluster add`"):format(
       id, members[id]))
   end
-  local peer = core.decode(host.describe()).peers[id]
   local is_there = members[id] == address or (peer and peer.found_at == address) -- members may have exchanged their addresses
   for other, taken in order.sorted_pairs(members) do
     if taken == address and other ~= id and not is_there then

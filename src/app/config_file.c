@@ -37,6 +37,11 @@ static char *skip_blanks(char *text)
   return text;
 }
 
+bool config_file_is_comment(char *text)
+{
+  return *text != '#' && *skip_blanks(text) == '#';
+}
+
 /* The end of a name or unquoted value: before the blanks that lead to a comment, to `stop`, or to the end of the line. */
 static char *end_of(char *text, char stop)
 {

@@ -18,4 +18,7 @@
  * stderr. */
 bool config_file_read(const char *path, const struct command_line *c, void *target, struct buf *text);
 
+/* Whether this text, behind a value, is a comment. */
+bool config_file_is_comment(char *text);
+
 #endif

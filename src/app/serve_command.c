@@ -200,8 +200,8 @@ static const struct option_row rows[] = {
 
 static const struct command_line command_line = {help_command, rows, .help_column = 25};
 
-/* Counts the paths that consist of `path` and a match of the glob pattern `suffix`. Appends the first to *first, unless that is NULL. */
-static size_t find_paths(const char *path, const char *suffix, struct buf *first)
+/* The paths that consist of `path` and a match of the glob pattern `suffix`. The caller calls globfree(). */
+static glob_t find_paths(const char *path, const char *suffix)
 {
   struct buf pattern = {0};
   glob_t found = {0};
@@ -209,18 +209,17 @@ static size_t find_paths(const char *path, const char *suffix, struct buf *first
     buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "", *at);
   }
   buf_printf(&pattern, "%s%c", suffix, '\0');
-  size_t count = glob(pattern.data, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
-  if (count > 0 && first != NULL) {
-    buf_append_str(first, found.gl_pathv[0]);
-  }
-  globfree(&found);
+  glob(pattern.data, 0, NULL, &found);
   buf_free(&pattern);
-  return count;
+  return found;
 }
 
 static bool folder_has(const struct serve *s, const char *pattern)
 {
-  return find_paths(s->config.folder, pattern, NULL) > 0;
+  glob_t found = find_paths(s->config.folder, pattern);
+  bool has = found.gl_pathc > 0;
+  globfree(&found);
+  return has;
 }
 
 /* Whether this is the first start: the folder has no member list. */
@@ -235,7 +234,14 @@ static bool find_commented_folder(struct serve *s)
   if (s->config_text.len == 0 || s->config.folder == NULL || !is_new(s)) {
     return true;
   }
-  size_t count = find_paths(s->config.folder, "[ \t]*#*/members", &s->folder);
+  glob_t found = find_paths(s->config.folder, "*#*/members");
+  size_t count = 0;
+  for (size_t i = 0; i < found.gl_pathc; i++) {
+    if (config_file_is_comment(found.gl_pathv[i] + strnlen(found.gl_pathv[i], strlen(s->config.folder))) && count++ == 0) {
+      buf_append_str(&s->folder, found.gl_pathv[i]);
+    }
+  }
+  globfree(&found);
   if (count > 1) {
     return complain("--data", "several folders have this name and a comment; rename the member's to", s->config.folder);
   }

@@ -145,6 +145,61 @@ function TestJoin:test_a_failed_join_leaves_nobody_behind()
   lu.assertEquals(n2:call({ type = "write", key = 1, value = 1 }).type, "write_ok")
 end
 
+function TestJoin:test_a_failed_join_spares_a_process_that_took_its_place()
+  local c = lone()
+  local first
+  local n2 = members.join(c, "n2", nil, function(m)
+    first = process.spawn { file = maelstrom.binary, args = {
+      "serve", "--id", "n2", "--join", c.n1:at(), "--address", m.address, "--listen", "127.0.0.1:0", "--data", m.data .. "_first",
+      scratch.script(("while not io.open(%q) do require('luv').sleep(10) end error 'too late'"):format(scratch.folder() .. "/go")),
+    } }
+    first:expect_stderr "listens for members"
+  end)
+  n2:call { type = "vortex.cluster.health" }
+  assert(io.open(scratch.folder() .. "/go", "w")):close()
+  lu.assertEquals(first:wait(30), 1)
+  lu.assertEquals(member_list(c.n1), { n1 = c.n1.address, n2 = n2.address })
+  suite.assert_words(first.stderr_text, "another process runs as n2")
+end
+
+function TestJoin:test_a_join_does_not_cancel_the_removal_of_a_running_member()
+  local c = members.start { count = 1, source = [[
+    local vortex = require "vortex"
+    local own = require("vortex.raft").new { name = "own", voters = { "n1" }, init = function() return {} end, apply = function() end }
+    vortex.on("keep", function()
+      own:change { voters = { "n1", "n2" } }
+      return {}
+    end)
+  ]] }
+  local n2 = members.join(c, "n2")
+  n2:call { type = "vortex.cluster.health" }
+  lu.assertEquals(c.n1:call({ type = "keep" }).type, "keep_ok")
+  c.n1:call { type = "vortex.cluster.remove", id = "n2" }
+  n2:set("--data", n2.data .. "_twin")
+  refused(n2, "there is a member n2 already")
+  lu.assertEquals(c.n1:call({ type = "vortex.cluster.status" }).leaving, { "n2" })
+end
+
+function TestJoin:test_a_request_without_a_reply_is_repeated()
+  local c = lone()
+  local port, server = members.free_ports(1)[1], uv.new_tcp()
+  c.n1:kill()
+  c.n1.client_port = port
+  c.n1:set("--client", c.n1:at())
+  assert(server:bind("127.0.0.1", port))
+  server:listen(1, function()
+    server:close() -- with the connection that it has not accepted
+  end)
+  local n2 = process.spawn { file = maelstrom.binary, args = {
+    "serve", "--id", "n2", "--join", c.n1:at(), "--address", "127.0.0.1:" .. members.free_ports(1)[1], "--data", c.n1.data .. "_n2", LIN_KV,
+  } }
+  process.wait_until(function()
+    return server:is_closing()
+  end, nil, "the first request")
+  c.n1:start()
+  n2:expect_stderr("connected to n1", 30)
+end
+
 function TestJoin:test_a_removed_id_comes_with_an_empty_folder()
   local c = lone()
   local n2 = members.join(c, "n2")
@@ -204,6 +259,19 @@ function TestOptionFiles:test_a_folder_with_the_comment_in_its_name_is_used()
   end
   assert(os.execute(("mkdir '%s # 2' && cp '%s/members' '%s # 2'"):format(n1.data, folder, n1.data)))
   refused(n1, "several folders have this name")
+end
+
+function TestOptionFiles:test_only_blanks_lead_to_the_comment_in_a_name()
+  local n1 = lone(false).n1
+  for _, case in ipairs { { " copy #1", 1 }, { NO_BREAK .. "# copied", 2 } } do
+    local data = n1.data .. case[2]
+    for _, value in ipairs { '"' .. data .. case[1] .. '"', data } do
+      configure(n1, value)
+      n1:start()
+      lu.assertEquals(n1:call({ type = "vortex.cluster.status" }).incarnation, value == data and case[2] or 1)
+      n1:kill()
+    end
+  end
 end
 
 function TestOptionFiles:test_causes_are_named()
