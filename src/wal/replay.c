@@ -120,10 +120,12 @@ bool wal_replay_record(void *arg, const struct wal_record *r, struct slice body)
 {
   struct wal_replay *p = arg;
   if (r->type == WAL_RECORD_GROUP) {
+    p->named += r->group == p->named + 1;
     return replay_group(p->w, r, body);
   }
   struct wal_group *g = wal_group_at(p->w, r->group);
-  if (g == NULL) {
+  /* Each segment becomes the oldest some day, so its first flush cannot rely on older ones for a group's name or state. */
+  if (g == NULL || (p->checkpoint && r->group > (r->type == WAL_RECORD_CHECKPOINT ? p->named : p->groups))) {
     return false;
   }
   switch (r->type) {

@@ -8,6 +8,7 @@ struct wal_replay {
   struct wal *w;
   unsigned file;   /* segment file */
   bool checkpoint; /* this is the segment's first flush */
+  size_t named;    /* groups that this flush has named, in the order of their numbers */
   size_t groups;   /* groups whose checkpoint was replayed: all must have one, in the order of their numbers */
   bool oldest;     /* this is the oldest segment: entries that it refers to may have been removed */
 };
