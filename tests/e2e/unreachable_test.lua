@@ -124,6 +124,11 @@ end
 -- n3 hears the leader, and has wrong addresses of the others.
 function TestProbes:test_a_member_that_cannot_reach_its_leader_is_alive_and_not_ready()
   local c = members.start { source = PONG, http = true }
+  for _, id in ipairs(c.ids) do -- a member without a version would take the wrong list from n3
+    process.poll_until(function()
+      return scratch.read(c[id].data .. "/members"):find '"version":[1-9]'
+    end, 30, "the founding of the cluster")
+  end
   c.n3:kill()
   local path, closed = c.n3.data .. "/members", members.free_ports(2)
   local list = scratch.read(path):gsub(c.n1.address, "127.0.0.1:" .. closed[1]):gsub(c.n2.address, "127.0.0.1:" .. closed[2])
@@ -139,7 +144,9 @@ function TestProbes:test_a_member_that_cannot_reach_its_leader_is_alive_and_not_
   lu.assertEquals({ get(c.n3, "/readyz"), (get(c.n3, "/livez")) }, { 503, 200 })
   process.poll_until(function()
     return get(c.n1, "/readyz") == 200
-  end, 30, "a ready member")
+  end, 30, function()
+    return "a ready member\n" .. c.n1.process:about() .. c.n2.process:about()
+  end)
 end
 
 function TestProbes:test_a_member_whose_script_waits_is_alive()
