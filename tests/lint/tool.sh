@@ -43,8 +43,11 @@ case $lint in
       echo "no $build/compile_commands.json (cmake --preset dev makes it): skipped"
       exit 77
     fi
+    # The analyser's budget for each function. With its default, VORTEX_ANALYSER_NODES=225000, it takes six minutes on two cores.
+    budget="max-nodes=${VORTEX_ANALYSER_NODES:-50000}"
     find src -name '*.c' -print0 | sort -z |
       xargs -0 -n 2 -P "$(getconf _NPROCESSORS_ONLN)" clang-tidy --quiet -p "$build" \
+        --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg="$budget" \
         --extra-arg-before=-include --extra-arg-before="$PWD/tests/lint/noreturn.h" 2>"$build/clang-tidy.err" || {
       grep -v 'warnings\? generated\|warnings\? treated as error\|^Suppressed\|^Use -header-filter' "$build/clang-tidy.err" || true
       echo "Fix what is said above; a false alarm is silenced where it is: // NOLINT(name-of-check): why"

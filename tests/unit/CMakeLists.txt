@@ -13,6 +13,9 @@ target_link_libraries(test_raft_helpers PUBLIC vortex_raft test_main)
 add_executable(test_raft_steps raft/steps.c)
 target_link_libraries(test_raft_steps PRIVATE test_raft_helpers)
 
+# The tests of modules with threads: all that ThreadSanitizer needs beside the program.
+add_custom_target(tests_with_threads)
+
 foreach(module base json raft wal check node replica script host cluster process sim lab/history lab/checkers lab/scenario lab/run lab/pool lab/shrink lab/campaign)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/*_test.c)
   string(REPLACE / _ prefix ${module})
@@ -25,6 +28,9 @@ foreach(module base json raft wal check node replica script host cluster process
     target_link_libraries(test_${prefix}_${name} PRIVATE $<TARGET_NAME_IF_EXISTS:test_${prefix}_helpers> vortex_${library} test_main)
     add_test(NAME ${label}.${name} COMMAND test_${prefix}_${name})
     set_tests_properties(${label}.${name} PROPERTIES LABELS unit TIMEOUT 120)
+    if(module MATCHES "^(host|cluster)$")
+      add_dependencies(tests_with_threads test_${prefix}_${name})
+    endif()
   endforeach()
 endforeach()
 target_link_libraries(test_sim_random PRIVATE m) # the mathematics that its tables are compared with
