@@ -377,10 +377,9 @@ void message_fail(struct script *s, struct task *t)
     answer_error(s, m, code, text);
     return;
   }
-  struct buf what = {0};
-  buf_printf(&what, "the handler for \"%s\"%c", name, '\0');
-  task_log_error(s, t, what.data, handler_position(m));
-  buf_free(&what);
+  char what[512]; /* not on the heap: without memory, Lua jumps out of the call */
+  snprintf(what, sizeof what, "the handler for \"%s\"", name);
+  task_log_error(s, t, what, handler_position(m));
   size_t len;
   const char *message = lua_tolstring(L, -1, &len);
   answer_error(s, m, error_protocol_code(ERROR_CRASH), slice_of(message, len));

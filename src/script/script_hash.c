@@ -15,7 +15,7 @@ static uint64_t mix_file(uint64_t hash, const char *path)
   char bytes[READ_BYTES];
   FILE *file = fopen(path, "rb");
   size_t n;
-  while (file != NULL && (n = fread(bytes, 1, sizeof bytes, file)) > 0) {
+  while (file != NULL && !feof(file) && !ferror(file) && (n = fread(bytes, 1, sizeof bytes, file)) > 0) {
     hash = mix_bytes(hash, slice_of(bytes, n));
   }
   if (file != NULL) {
