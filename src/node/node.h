@@ -43,6 +43,9 @@
 /* marker_idle_ns of a cluster member. Without the marker, later damage to the last flush would look like a torn write. */
 #define NODE_MARKER_IDLE_NS (5 * NODE_MS_NS)
 
+/* mark_every_ns of a cluster member. */
+#define NODE_MARK_EVERY_NS (3 * NODE_S_NS)
+
 /* An entry of a Raft group to skip, because no member can apply it. */
 struct node_skip {
   struct slice group;
@@ -65,6 +68,7 @@ struct node_config {
   uint64_t snapshot_bytes;        /* for groups that set none (replica/group.h). 0 = 4 MiB */
   uint64_t tail_entries;          /* likewise. 0 = the default of the core */
   uint64_t marker_idle_ns;        /* idle time after which the log confirms its last flush (wal_append_marker). 0 = never */
+  uint64_t mark_every_ns;         /* least time between two comparisons of a group's replicas (replica/mark.c). 0 = never */
   const struct node_skips *skips; /* entries to skip (`serve --skip`): equal on all members, at each start, until no log has them. NULL =
                                      not supported. Borrowed. */
   const struct node_observer *observer; /* callbacks for a simulator that checks the whole cluster; NULL = none. Borrowed. */
