@@ -521,8 +521,14 @@ end)
 
 -- Groups without this node are skipped: no one tells it their leader. A known leader is not enough: it may not hear this member.
 core.on("vortex.cluster.health", function()
+  local differences = {}
   for _, one in ipairs(raft.declared_groups) do
     local status = one.group:status()
+    local difference = status.difference
+    if difference and difference.excluded then
+      core.error(UNAVAILABLE, difference.text)
+    end
+    differences[#differences + 1] = difference and difference.text
     local takes_part = one.follows or has(status.voters, status.id) or has(status.learners, status.id)
     if takes_part and not one.group:leader() then
       core.error(UNAVAILABLE, ("raft %s knows no leader"):format(status.name))
@@ -533,7 +539,7 @@ core.on("vortex.cluster.health", function()
         status.name))
     end
   end
-  return {}
+  return { differences = differences[1] and differences }
 end)
 
 core.on("vortex.cluster.metrics", function()

@@ -129,6 +129,7 @@ int app_run(const struct options *o, struct cluster_config *cluster)
   config.segment_bytes = cluster == NULL ? SEGMENT_BYTES : CLUSTER_SEGMENT_BYTES;
   config.skips = o->skips;
   config.marker_idle_ns = cluster == NULL ? 0 : NODE_MARKER_IDLE_NS;
+  config.mark_every_ns = cluster == NULL ? 0 : NODE_MARK_EVERY_NS;
   config.hold_ns = cluster == NULL ? config.hold_ns : 0; /* a real cluster tolerates messages to members that have not started */
   struct node_behavior behavior = script_behavior(script);
   struct node *node = node_new(&config, &env, &behavior);

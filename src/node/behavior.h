@@ -17,6 +17,7 @@ struct node;
 struct node_apply_result {
   long long code;    /* 0, or the protocol code of an error */
   struct buf *value; /* the function appends the result as JSON, or the text of the error */
+  bool switched;     /* set by apply_versioned: another version of the service applies the entries behind this one */
 };
 
 /* The answer to an operation of a Raft group. Slices are valid only during the call. */
@@ -64,6 +65,9 @@ struct node_behavior {
    * the others. */
   int (*apply)(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result);
 
+  /* The same for a command of node_group_propose_versioned() whose version is not 0. NULL = apply gets these, too. */
+  int (*apply_versioned)(void *self, void *group, uint64_t index, uint64_t version, struct slice command, struct node_apply_result *result);
+
   /* Appends the whole state, for restore() here or on another replica; equal states give equal bytes. 0, or an error, already logged: no
    * snapshot is taken. */
   int (*snapshot)(void *self, void *group, struct buf *out);
@@ -74,6 +78,12 @@ struct node_behavior {
   /* A child process begins or (false) ends encoding a snapshot. Meanwhile the first write to each page of memory copies the page, so the
    * service may put off work that writes much, such as garbage collection. May be NULL. */
   void (*child_running)(void *self, bool begins);
+
+  /* Bytes of memory that the service uses: its growth tells whether a state may have become too large for the event loop. May be NULL. */
+  size_t (*memory)(void *self);
+
+  /* The service's name for people, such as the script's path. Borrowed. May be NULL. */
+  const char *(*name)(void *self);
 
   /* Leadership or membership has changed: see node_group_status(). */
   void (*changed)(void *self, void *group);

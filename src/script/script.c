@@ -520,6 +520,18 @@ static void on_stop(void *self)
   script_turn(self, stop, NULL);
 }
 
+static size_t on_memory(void *self)
+{
+  const struct script *s = self;
+  return (size_t)lua_gc(s->L, LUA_GCCOUNT) << 10;
+}
+
+static const char *on_name(void *self)
+{
+  const struct script *s = self;
+  return s->config.path;
+}
+
 struct node_behavior script_behavior(struct script *s)
 {
   return (struct node_behavior){
@@ -531,6 +543,8 @@ struct node_behavior script_behavior(struct script *s)
       .snapshot = fsm_snapshot,
       .restore = fsm_restore,
       .child_running = collector_copied,
+      .memory = on_memory,
+      .name = on_name,
       .changed = raft_api_changed,
       .answer = on_answer,
       .busy = on_busy,
