@@ -14,6 +14,7 @@
  *   mistakes.c    the script's line and the likely cause of a mistake
  *   encode.c, decode.c   the codec between JSON text and Lua values (codec.h)
  *   state_encode.c, state_decode.c   the typed encoding of states (state_codec.h)
+ *   map.c, map_api.c, map_record.c   vortex.map (map.h)
  *   stdlib.c       print, io.write and os.exit, which must not disturb the protocol on stdout
  *   library.c      require for the part of the library written in Lua
  *   cache.c        chunks compiled once for many Lua states
@@ -38,6 +39,7 @@
 #include "script/alloc.h"
 #include "script/codec.h"
 #include "script/limits.h"
+#include "script/map.h"
 #include "script/script.h"
 
 #define MESSAGE_MT "vortex.message"
@@ -194,6 +196,8 @@ struct script {
   uint64_t fields_read;           /* fields hashed so far, minus the budget of each read (read_check.c) */
   char reader[96];                /* source position of the reading function */
   uint64_t cpu_start_ns;          /* CPU time at which the watchdog found a state machine function blocking the loop; 0 = it has not */
+
+  struct script_maps maps;
 
   /* the codec */
   int name_ref; /* the strings "__name" and "__mode" */
