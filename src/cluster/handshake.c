@@ -13,6 +13,7 @@
 
 #define NO_MEMBER     "it is no member of this cluster"
 #define WRONG_ADDRESS "an address is wrong"
+#define TOO_OLD       "the script of this cluster has been changed, which its version of vortex-lua cannot follow: upgrade it"
 
 enum handshake {
   HANDSHAKE_DONE,
@@ -99,6 +100,9 @@ static const char *reject_reason(struct peers *p, const struct hello *h)
   if (why != NULL && !identity_has_met(p->config.identity, h) && peers_is_connected(p, h->from, h->start)) {
     return say(p, "it belongs to another cluster, or has a wrong id: the real %s is connected. Correct the options of the refused process",
                h->from);
+  }
+  if (why == NULL && h->knows < p->config.identity->must_know) {
+    return TOO_OLD;
   }
   if (why == NULL && strcmp(h->script, p->script) != 0) {
     return say(p, "scripts differ: %s runs %s, and %s runs %s", h->from, h->script, self, p->script);
@@ -315,6 +319,11 @@ static enum handshake take_line(struct link *l, struct slice line)
 {
   if (l->greeted && l->dialled) {
     peers_fail(l, "it sent data on a receive-only connection");
+    return HANDSHAKE_ENDED;
+  }
+  const struct identity *identity = l->peers->config.identity;
+  if (l->greeted && identity->must_know > 0 && !identity_knows(identity, l->from, identity->must_know)) { /* it came just before */
+    peers_fail(l, TOO_OLD);
     return HANDSHAKE_ENDED;
   }
   if (l->greeted) {

@@ -27,6 +27,9 @@ void hello_write(struct buf *out, const struct hello *h)
   if (h->folder != 0) {
     json_add_integer(out, "folder", h->folder);
   }
+  if (h->knows != 0) {
+    json_add_integer(out, "knows", h->knows);
+  }
   write_text(out, "script", h->script);
   buf_append_char(out, '}');
   if (h->version > 0 && h->members.len <= HELLO_MEMBERS_MAX) {
@@ -84,14 +87,15 @@ static bool read_past(struct slice value, struct hello *out)
 static bool read_object(struct slice object, struct hello *out)
 {
   struct {
-    struct slice cluster, from, to, incarnation, start, past, folder, script;
+    struct slice cluster, from, to, incarnation, start, past, folder, knows, script;
   } f;
   json_find(object, {SLICE("cluster"), &f.cluster}, {SLICE("from"), &f.from}, {SLICE("to"), &f.to}, {SLICE("incarnation"), &f.incarnation},
-            {SLICE("start"), &f.start}, {SLICE("past"), &f.past}, {SLICE("folder"), &f.folder}, {SLICE("script"), &f.script});
+            {SLICE("start"), &f.start}, {SLICE("past"), &f.past}, {SLICE("folder"), &f.folder}, {SLICE("knows"), &f.knows},
+            {SLICE("script"), &f.script});
   bool texts =
       read_text(f.cluster, out->cluster) && read_text(f.from, out->from) && read_text(f.to, out->to) && read_text(f.script, out->script);
   bool numbers = read_count(f.incarnation, &out->incarnation) && read_count(f.start, &out->start) && read_past(f.past, out) &&
-                 read_count(f.folder, &out->folder);
+                 read_count(f.folder, &out->folder) && read_count(f.knows, &out->knows);
   return texts && numbers && out->incarnation > 0 && out->start > 0 && out->from[0] != '\0' && out->cluster[0] != '\0';
 }
 

@@ -18,6 +18,8 @@
 #define HELLO_PAST_MAX    256         /* earlier starts listed */
 #define HELLO_MEMBERS_MAX (48u << 10) /* bytes of the member list, enough for 400 members; a longer one is left out */
 
+#define HELLO_KNOWS_SCRIPTS 1 /* it can apply the log entries that change the script */
+
 struct hello {
   char cluster[HELLO_TEXT_MAX + 1];
   char from[HELLO_TEXT_MAX + 1];
@@ -27,7 +29,8 @@ struct hello {
   uint64_t past[HELLO_PAST_MAX];          /* `start` of earlier starts, newest first */
   size_t past_count;                      /* entries in `past`; older starts are left out */
   uint64_t folder;                        /* random number of the folder's first start; 0 = not given */
-  char script[HELLO_TEXT_MAX + 1];        /* hash of the script and of everything it has loaded; empty = not known yet */
+  uint64_t knows;                         /* the newest HELLO_KNOWS_… of its version; 0 = none */
+  char script[HELLO_TEXT_MAX + 1];        /* hash of the cluster's first script and its modules; empty = not known yet */
   char reject_reason[HELLO_TEXT_MAX + 1]; /* in an answer: why the connection is rejected; empty = it is accepted */
   uint64_t version;                       /* of the member list; 0 = no list */
   struct slice members;                   /* JSON, borrowed */

@@ -23,6 +23,7 @@ struct identity_peer {
   uint64_t incarnation;
   uint64_t start;
   uint64_t folder;
+  uint64_t knows;
 };
 
 /* ---- the file ---- */
@@ -33,7 +34,7 @@ static void write_all(const struct identity *id, struct buf *out)
   hello_write(out, &id->self);
   for (size_t i = dict_next(&id->known_peers, 0); i < id->known_peers.cap; i = dict_next(&id->known_peers, i + 1)) {
     const struct identity_peer *m = id->known_peers.slots[i].value;
-    struct hello h = {.incarnation = m->incarnation, .start = m->start, .folder = m->folder};
+    struct hello h = {.incarnation = m->incarnation, .start = m->start, .folder = m->folder, .knows = m->knows};
     memcpy(h.cluster, id->self.cluster, sizeof h.cluster);
     memcpy(h.from, id->known_peers.slots[i].key, id->known_peers.slots[i].key_len);
     hello_write(out, &h);
@@ -61,6 +62,7 @@ static void remember(struct identity *id, const struct hello *h)
   m->incarnation = h->incarnation;
   m->start = h->start;
   m->folder = h->folder;
+  m->knows = h->knows;
 }
 
 /* Reads the file. A folder without one is new. 0, or -1 with a reason. */
@@ -102,7 +104,7 @@ static int load(struct identity *id, struct buf *why)
 
 static int open_folder(struct identity *id, struct buf *why)
 {
-  if (mkdir(id->folder.data, 0777) != 0 && errno != EEXIST) {
+  if (mkdir(id->folder.data, 0700) != 0 && errno != EEXIST) {
     buf_printf(why, "%s: %s", id->folder.data, strerror(errno));
     return -1;
   }
@@ -111,7 +113,7 @@ static int open_folder(struct identity *id, struct buf *why)
     buf_printf(why, "%s: %s", id->folder.data, strerror(errno));
     return -1;
   }
-  id->lock = openat(id->dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+  id->lock = openat(id->dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (id->lock < 0 || flock(id->lock, LOCK_EX | LOCK_NB) != 0) {
     id->is_taken = id->lock >= 0 && errno == EWOULDBLOCK;
     buf_printf(why, id->is_taken ? "%s is in use by another process" : "%s/" LOCK_NAME ": %s", id->folder.data, strerror(errno));
@@ -144,6 +146,8 @@ int identity_open(struct identity *id, const char *folder, const char *node, con
     self->past[0] = self->start;
     self->past_count += self->past_count < HELLO_PAST_MAX;
   }
+  id->was_downgraded = self->incarnation > 1 && self->knows < HELLO_KNOWS_SCRIPTS;
+  self->knows = HELLO_KNOWS_SCRIPTS;
   /* Hellos take numbers from 1 to INT64_MAX. */
   self->start = random >> 1 | 1;
   self->folder = self->incarnation == 1 ? self->start : self->folder;
@@ -205,6 +209,12 @@ bool identity_has_met(const struct identity *id, const struct hello *other)
   return m != NULL && m->folder == other->folder;
 }
 
+bool identity_knows(const struct identity *id, const char *other, uint64_t what)
+{
+  const struct identity_peer *m = dict_get(&id->known_peers, slice_of(other, strlen(other)));
+  return m != NULL && m->knows >= what;
+}
+
 /* If the copy was met first, the real member is the one that is rejected. Only an operator can tell; the text names the command. */
 static const char *refuse_copy(struct identity *id, const struct hello *other, const char *why)
 {
@@ -243,7 +253,7 @@ const char *identity_admit(struct identity *id, const struct hello *other)
 {
   const struct identity_peer *m = dict_get(&id->known_peers, slice_of(other->from, strlen(other->from)));
   const char *why = identity_reject_reason(id, other);
-  if (why != NULL || (m != NULL && other->incarnation == m->incarnation)) {
+  if (why != NULL || (m != NULL && other->incarnation == m->incarnation && other->knows == m->knows)) {
     return why;
   }
   return write_down(id, other) == 0 ? NULL : "its incarnation cannot be written down here";

@@ -25,6 +25,8 @@ struct identity {
   int dir;           /* descriptor of the folder */
   int lock;
   bool is_taken;           /* identity_open() has failed since another process has the folder */
+  bool was_downgraded;     /* the start before this one was of a version without HELLO_KNOWS_SCRIPTS */
+  uint64_t must_know;      /* members that know less (hello.knows) are rejected */
   struct dict known_peers; /* member's id -> struct identity_peer. Owned. */
   struct buf why;          /* reason of the last rejection */
 };
@@ -36,6 +38,9 @@ void identity_close(struct identity *id);
 
 /* Whether this node has met the member before, with the same folder. */
 bool identity_has_met(const struct identity *id, const struct hello *other);
+
+/* Whether the last hello of this member, in any start of this node, has said that it knows this (hello.knows). */
+bool identity_knows(const struct identity *id, const char *other, uint64_t what);
 
 /* NULL, or why a member with this hello is rejected (valid until the next call). Saves nothing. */
 const char *identity_reject_reason(struct identity *id, const struct hello *other);
