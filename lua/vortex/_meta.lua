@@ -307,6 +307,17 @@ function core.array(t) end
 ---@return T
 function core.object(t) end
 
+--- An ordered map for large states. `map[key]`, `#map` and `pairs(map)` work as with a table.
+---@class vortex.Map
+---@field [any] any
+---@field range fun(self: vortex.Map, from?: any, to?: any): fun(): any, any the keys with `from <= key < to` in order, and their values
+---@operator len: integer
+
+--- Makes an ordered map, with the keys and values of `t`.
+---@param t? table
+---@return vortex.Map
+function core.map(t) end
+
 --- Whether a table is marked as an array. Decoded arrays are.
 ---@param value any
 ---@return boolean

@@ -73,6 +73,7 @@ local M = {
 
   -- replicated state machines
   raft = later("vortex.raft", "new"),
+  map = core.map,
 
   -- services
   kv = later("vortex.kv", "new"),

@@ -514,6 +514,7 @@ static const luaL_Reg core[] = {
     {"escape", l_escape},
     {"array", l_array},
     {"object", l_object},
+    {"map", script_map_new},
     {"is_array", l_is_array},
     {"set_module", identity_set_module},
     {"set_check", l_set_check},

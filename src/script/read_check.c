@@ -54,10 +54,19 @@ static bool is_weak(struct script *s, lua_State *L, int index, uint64_t *metatab
   return weak;
 }
 
-/* Starts the traversal of the table on top of the stack: pushes nil as the first key for lua_next. False if the table was visited
- * already or must be skipped. */
+/* Starts the traversal of the value on top of the stack: pushes nil as the first key for lua_next. False if it is no table, was visited
+ * already or must be skipped. A map counts by its writes, and is replaced by the table of what it holds by reference. */
 static bool enter(struct script *s, lua_State *L, struct map *seen, uint64_t *sum)
 {
+  const struct script_map *map = script_map_of(L, -1);
+  if (map != NULL) {
+    *sum += map->writes;
+    lua_getiuservalue(L, -1, 1);
+    lua_replace(L, -2);
+  }
+  if (!lua_istable(L, -1)) {
+    return false;
+  }
   uint64_t metatable;
   uint64_t address = (uint64_t)(uintptr_t)lua_topointer(L, -1);
   if (map_put(seen, address, s) != NULL || !lua_checkstack(L, 8)) {
@@ -72,14 +81,15 @@ static bool enter(struct script *s, lua_State *L, struct map *seen, uint64_t *su
 }
 
 /* Hashes all values that can be reached from the value on top of the stack through tables. The fields' hashes are added up, so their
- * order does not matter. Tables count by address, so hashes are comparable only within one read. Upvalues, userdata and tables used as
- * keys are not inspected. Runs no Lua code and raises nothing. */
+ * order does not matter. Tables count by address, so hashes are comparable only within one read. Upvalues, other userdata than maps, and
+ * tables used as keys are not inspected. Runs no Lua code and raises nothing. */
 static uint64_t hash_state(struct script *s, lua_State *L)
 {
   uint64_t sum = hash_value(L, -1);
   struct map seen;
   map_init(&seen);
-  int depth = lua_istable(L, -1) && enter(s, L, &seen, &sum);
+  lua_pushvalue(L, -1);
+  int depth = enter(s, L, &seen, &sum);
   while (depth > 0) { /* the stack: …, table, key, table, key */
     if (lua_next(L, -2) == 0) {
       depth--;
@@ -91,12 +101,13 @@ static uint64_t hash_state(struct script *s, lua_State *L)
     s->fields_read++;
     uint64_t field = mix_pair((uint64_t)(uintptr_t)lua_topointer(L, -3), hash_value(L, -2));
     sum += mix_pair(field, hash_value(L, -1));
-    if (lua_istable(L, -1) && enter(s, L, &seen, &sum)) {
+    if (enter(s, L, &seen, &sum)) {
       depth++;
     } else {
       lua_pop(L, 1);
     }
   }
+  lua_pop(L, 1);
   map_free(&seen);
   return sum;
 }

@@ -4,13 +4,15 @@
  *   {1,2,3,"key":"value",0.5:true}     a table: its elements 1..n, then its other keys with their values
  *   ["a","b"]                          the same, marked by vortex.array
  *   object{"a":1}                      the same, marked by vortex.object
+ *   map{0.5:true,1:"a","key":{}}       a vortex.map: all keys with their values, in the map's order
  *
  * Integers stay integers, and floats keep every bit. Keys are sorted: booleans, null, integers, floats, strings, each by value. Each
  * value has exactly one text, so equal states have equal bytes on every replica, in whatever order their tables were filled. The reader
  * rejects any other text.
  *
- * Values that cannot be restored unchanged have no encoding: functions, coroutines, userdata, tables with other metatables, tables as
- * keys, tables that are reachable twice (a restored state would have two), and nesting deeper than STATE_DEPTH_MAX. */
+ * Values that cannot be restored unchanged have no encoding: functions, coroutines, other userdata, tables with other metatables, tables as
+ * keys, tables and maps that are reachable twice (a restored state would have two), and nesting deeper than STATE_DEPTH_MAX. A map must
+ * leave MAP_PACKED_DEPTH levels free. */
 #ifndef VORTEX_SCRIPT_STATE_CODEC_H
 #define VORTEX_SCRIPT_STATE_CODEC_H
 
@@ -47,7 +49,7 @@ enum state_kind {
   STATE_FLOAT,
   STATE_STRING,
   STATE_TABLE,
-  STATE_OTHER, /* a value without an encoding */
+  STATE_OTHER, /* a map, or a value without an encoding */
 };
 
 struct state_value {

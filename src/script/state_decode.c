@@ -252,6 +252,31 @@ static int table(struct reader *r, char closing, int mt_ref)
   return 0;
 }
 
+static int map(struct reader *r)
+{
+  lua_State *L = r->L;
+  if (r->depth + MAP_PACKED_DEPTH >= STATE_DEPTH_MAX || !lua_checkstack(L, LUA_MINSTACK)) {
+    return fail(r, "nested deeper than 200 levels");
+  }
+  r->depth++;
+  script_map_push_new(L);
+  int index = lua_gettop(L);
+  for (bool first = true; !skip_word(r, "}"); first = false) {
+    if (!first && !skip_word(r, ",")) {
+      return fail(r, r->at < r->end ? "a comma or the end of the map expected" : "unexpected end");
+    }
+    if (value(r) != 0 || (skip_word(r, ":") ? value(r) : fail(r, "a colon expected")) != 0) {
+      return -1;
+    }
+    const char *wrong = script_map_append(L, index);
+    if (wrong != NULL) {
+      return fail(r, wrong);
+    }
+  }
+  r->depth--;
+  return 0;
+}
+
 static int value(struct reader *r)
 {
   if (r->at == r->end) {
@@ -266,6 +291,8 @@ static int value(struct reader *r)
     return table(r, ']', r->script->array_mt_ref);
   case 'o':
     return skip_word(r, "object{") ? table(r, '}', r->script->object_mt_ref) : fail(r, "not a value");
+  case 'm':
+    return skip_word(r, "map{") ? map(r) : fail(r, "not a value");
   case '"':
     return text_string(r);
   case '\'':

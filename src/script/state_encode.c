@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "script/internal.h"
+#include "script/map_record.h"
 #include "script/state_codec.h"
 #include "json/write.h"
 
@@ -271,11 +272,11 @@ static int add_item(struct writer *w)
     return fail(w, item->key.kind == STATE_TABLE ? "a table as a key: it would be another table after a restore"
                                                  : "a key that is a function, a coroutine or a userdata");
   }
-  if (item->value.kind == STATE_OTHER) {
+  if (item->value.kind == STATE_OTHER && script_map_of(L, top) == NULL) {
     other(w, top);
     return in_key(w, &item->key);
   }
-  if (item->value.kind == STATE_TABLE) {
+  if (item->value.kind >= STATE_TABLE) {
     lua_insert(L, top - 1);
     item->value.as.slot = top - 1;
   } else {
@@ -343,6 +344,36 @@ static int content(struct writer *w, int index)
   return 0;
 }
 
+struct map_walk {
+  struct writer *writer;
+  int index;
+  size_t begin;
+};
+
+static int map_member(void *arg, struct btree_record record)
+{
+  const struct map_walk *walk = arg;
+  struct writer *w = walk->writer;
+  struct state_value key = map_record_read_key(record.key);
+  struct state_value v = map_record_read_value(record.value);
+  separate(w, walk->begin);
+  state_write(&key, w->out);
+  buf_append_char(w->out, ':');
+  if (v.kind == STATE_TABLE) {
+    buf_append_slice(w->out, v.as.string);
+  } else if (v.kind == STATE_OTHER) {
+    script_map_push_reference(w->L, walk->index, v.as.slot);
+    state_read_value(w->L, lua_gettop(w->L), &v);
+    if (value(w, &v) != 0) {
+      return in_key(w, &key);
+    }
+    lua_pop(w->L, 1);
+  } else {
+    state_write(&v, w->out);
+  }
+  return 0;
+}
+
 /* The opening text of the table at `index`: "{", "[" or "object{"; NULL if it has another metatable. */
 static const char *opening(struct writer *w, int index)
 {
@@ -366,7 +397,8 @@ static int seen_before(struct writer *w, const void *table)
   return fail(w, "a table that is part of the state already");
 }
 
-static int table(struct writer *w, int index)
+/* Writes a table, or a map if `map` is not NULL. */
+static int table(struct writer *w, int index, const struct script_map *map)
 {
   lua_State *L = w->L;
   const void *address = lua_topointer(L, index);
@@ -374,13 +406,13 @@ static int table(struct writer *w, int index)
     w->error->text[0] = '\0';
     return -1;
   }
-  if (w->depth == STATE_DEPTH_MAX) {
+  if (w->depth + (map != NULL ? MAP_PACKED_DEPTH : 0) >= STATE_DEPTH_MAX) {
     return fail(w, "nested deeper than 200 levels");
   }
   if (!lua_checkstack(L, STACK_STEP)) {
     return fail(w, "too large for the Lua stack");
   }
-  const char *begin = opening(w, index);
+  const char *begin = map != NULL ? "map{" : opening(w, index);
   if (begin == NULL) {
     return fail(w, "a table with a metatable cannot be kept (of a vortex.set, keep what its array() gives)");
   }
@@ -390,7 +422,7 @@ static int table(struct writer *w, int index)
   int top = lua_gettop(L);
   buf_append_str(w->out, begin);
   w->open[w->depth++] = address;
-  int result = content(w, index);
+  int result = map != NULL ? btree_each(&map->tree, map_member, &(struct map_walk){w, index, w->out->len}) : content(w, index);
   w->depth--;
   lua_settop(L, top);
   buf_append_char(w->out, *begin == '[' ? ']' : '}');
@@ -400,10 +432,11 @@ static int table(struct writer *w, int index)
 static int value(struct writer *w, const struct state_value *v)
 {
   if (v->kind == STATE_TABLE) {
-    return table(w, v->as.slot);
+    return table(w, v->as.slot, NULL);
   }
   if (v->kind == STATE_OTHER) {
-    return other(w, v->as.slot);
+    const struct script_map *map = script_map_of(w->L, v->as.slot);
+    return map != NULL ? table(w, v->as.slot, map) : other(w, v->as.slot);
   }
   state_write(v, w->out);
   return 0;
