@@ -63,6 +63,10 @@ bool node_group_members_known(const struct node *n, const struct slice *names, s
  *   ERROR_TIMEOUT      it may have been applied, or may still be */
 uint64_t node_group_propose(struct node_group *g, struct slice command, uint64_t timeout_ns, void *tag);
 
+/* The same with a number below 2^53 beside the command, for behavior.apply_versioned: no command can imitate it. Members without
+ * HELLO_KNOWS_SCRIPTS (cluster/hello.h) cannot read such an entry, unless the number is 0. */
+uint64_t node_group_propose_versioned(struct node_group *g, uint64_t version, struct slice command, uint64_t timeout_ns, void *tag);
+
 /* Linearizable read on any member (ReadIndex, thesis 6.4). Answer 0: during this call of behavior.answer, the local state includes
  * everything that was committed when node_group_read() was called. Else ERROR_NO_QUORUM, ERROR_UNAVAILABLE (not a member),
  * ERROR_DISK_FULL (a full log lacks the entries), ERROR_STOPPED. */

@@ -151,6 +151,11 @@ static void proposal_due(struct node *n, struct op *op)
 
 uint64_t node_group_propose(struct node_group *g, struct slice command, uint64_t timeout_ns, void *tag)
 {
+  return node_group_propose_versioned(g, 0, command, timeout_ns, tag);
+}
+
+uint64_t node_group_propose_versioned(struct node_group *g, uint64_t version, struct slice command, uint64_t timeout_ns, void *tag)
+{
   struct groups *gs = g->groups;
   struct node *n = gs->node;
   struct op *op = op_new(n, proposal_due, tag);
@@ -170,7 +175,7 @@ uint64_t node_group_propose(struct node_group *g, struct slice command, uint64_t
     return token;
   }
   struct proposal *p = memory_must(malloc(sizeof *p + gs->scratch.len));
-  *p = (struct proposal){.group = g, .op = op, .len = gs->scratch.len};
+  *p = (struct proposal){.group = g, .op = op, .version = version, .len = gs->scratch.len};
   memcpy(p->command, gs->scratch.data, gs->scratch.len);
   op->subject = p;
   op->forget = proposal_forget;
@@ -371,6 +376,7 @@ void proposal_command(const struct node_group *g, const struct proposal *p, stru
       .session = s->id,
       .sequence = p->sequence,
       .below = s->lowest,
+      .version = p->version,
       .command = slice_of(p->command, p->len),
   };
 }
@@ -414,13 +420,16 @@ static void forward(struct node_group *g, struct leader_hint to, uint64_t now)
     wire_write_field(line, ",\"session\":", c.session);
     wire_write_field(line, ",\"sequence\":", c.sequence);
     wire_write_field(line, ",\"below\":", c.below);
+    if (c.version != 0) {
+      wire_write_field(line, ",\"version\":", c.version);
+    }
     buf_append_str(line, ",\"command\":");
     buf_append_slice(line, c.command);
   }
   mark_in_flight(g, p, to, now);
   const char *before = ",\"more\":[";
   while (c.kind == WIRE_PROPOSAL && to.term != 0 && (p = first(&g->ready)) != NULL && p->sequence == ++c.sequence &&
-         line->len + p->len < LINE_BYTES) {
+         p->version == c.version && line->len + p->len < LINE_BYTES) {
     buf_append_str(line, before);
     buf_append(line, p->command, p->len);
     before = ",";

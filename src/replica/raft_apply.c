@@ -61,7 +61,9 @@ static int apply_command(struct node_group *g, uint64_t index, const struct wire
   if (n->env.applying != NULL) {
     n->env.applying(n->env.self, g->name.data, index);
   }
-  int error = n->behavior.apply(n->behavior.self, g->config.tag, index, c->command, result);
+  int error = c->version == 0 || n->behavior.apply_versioned == NULL
+                  ? n->behavior.apply(n->behavior.self, g->config.tag, index, c->command, result)
+                  : n->behavior.apply_versioned(n->behavior.self, g->config.tag, index, c->version, c->command, result);
   if (n->env.applying != NULL) {
     n->env.applying(n->env.self, g->name.data, 0);
   }

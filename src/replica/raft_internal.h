@@ -59,6 +59,7 @@ struct proposal {
   unsigned open_attempts; /* attempts that were sent, may be appended, and are unanswered */
   uint64_t attempts[ATTEMPTS_MAX];
   int refusal; /* error of the last refused attempt; 0 = none */
+  uint64_t version;
   size_t len;
   char command[]; /* canonical */
 };

@@ -1,7 +1,7 @@
 /* Receives messages whose types begin with "raft_", from members of the cluster only: those of the core (raft_wire.h), and these:
  *
- *   raft_propose   {group, term, attempt, session, sequence, below, command, more?} or {group, term, attempt, open, nonce}: append this
- *                  proposal. "more" has the commands of the next sequences, each with the next attempt
+ *   raft_propose   {group, term, attempt, session, sequence, below, command, version?, more?} or {group, term, attempt, open, nonce}:
+ *                  append this proposal. "more" has the commands of the next sequences, each with the next attempt
  *   raft_refused   {group, session, sequence, attempt, code, unsure?, leader?, term?}: the attempt was not appended and never will be.
  *   With
  *                  "unsure", the network may have repeated it, and the original may have been appended
@@ -46,6 +46,7 @@ struct fields {
   struct slice at;
   struct slice to;
   struct slice more;
+  struct slice version;
 };
 
 static void read_fields(struct slice body, struct fields *f)
@@ -53,7 +54,7 @@ static void read_fields(struct slice body, struct fields *f)
 #define FIELD(name) ((struct json_field){SLICE(#name), &f->name})
   json_find(body, FIELD(group), FIELD(term), FIELD(attempt), FIELD(session), FIELD(sequence), FIELD(below), FIELD(command), FIELD(open),
             FIELD(nonce), FIELD(code), FIELD(value), FIELD(text), FIELD(skipped), FIELD(unsure), FIELD(leader), FIELD(ask), FIELD(members),
-            FIELD(at), FIELD(to), FIELD(more));
+            FIELD(at), FIELD(to), FIELD(more), FIELD(version));
 #undef FIELD
 }
 
@@ -132,6 +133,9 @@ static const char *on_propose(struct node_group *g, uint64_t from, const struct 
     }
     if (f->command.len == 0) {
       return "command is missing";
+    }
+    if (f->version.len > 0 && !number(f->version, &c.version)) {
+      return "version is not a number";
     }
     c.command = f->command;
   }

@@ -73,6 +73,7 @@ struct wire_command {
   uint64_t session;
   uint64_t sequence;
   uint64_t below;
+  uint64_t version;     /* of node_group_propose_versioned(); 0 is not written */
   struct slice command; /* canonical JSON */
   struct slice node;    /* WIRE_OPEN: raw text between the quotes, which needs no escapes (names are checked when a session is opened) */
   uint64_t nonce;

@@ -141,6 +141,9 @@ void wire_encode_command(struct buf *out, const struct wire_command *c)
   buf_append_slice(out, c->command);
   wire_write_field(out, ",\"sequence\":", c->sequence);
   wire_write_field(out, ",\"session\":", c->session);
+  if (c->version != 0) {
+    wire_write_field(out, ",\"version\":", c->version);
+  }
   buf_append_char(out, '}');
 }
 
@@ -219,6 +222,12 @@ int wire_decode_command(struct slice bytes, struct wire_command *out)
   out->sequence = expect_number(&r);
   EXPECT(&r, ",\"session\":");
   out->session = expect_number(&r);
+  out->version = 0;
+  if (r.at != NULL && r.at != r.end && *r.at == ',') {
+    EXPECT(&r, ",\"version\":");
+    out->version = expect_number(&r);
+    r.at = out->version != 0 ? r.at : NULL;
+  }
   EXPECT(&r, "}");
   return r.at != NULL && r.at == r.end ? 0 : ERROR_MALFORMED;
 }
