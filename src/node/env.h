@@ -96,6 +96,9 @@ struct node_env {
    * Called for every entry, so that a watchdog can name the one that does not end. May be NULL. */
   void (*applying)(void *self, const char *group, uint64_t entry);
 
+  /* A proposal of this node has its answer: 0 = it was applied, else the error. For metrics. May be NULL. */
+  void (*proposal_ended)(void *self, int error, uint64_t took_ns);
+
   /* The node is ending, and the service's last callback may take long. May be NULL. */
   void (*leaving)(void *self);
 

@@ -132,8 +132,17 @@ static void proposal_forget(void *subject)
   free(p);
 }
 
+/* p NULL: the proposal was refused at once. */
+static void report_end(const struct node *n, const struct proposal *p, int status)
+{
+  if (n->env.proposal_ended != NULL) {
+    n->env.proposal_ended(n->env.self, status, p != NULL ? node_now(n) - p->began_ns : 0);
+  }
+}
+
 static void finish(struct proposal *p, int status, long long code, const struct slice *value)
 {
+  report_end(p->group->groups->node, p, status);
   groups_answer(p->group->groups, p->op, status, code, value);
   proposal_forget(p);
 }
@@ -143,6 +152,7 @@ static void proposal_due(struct node *n, struct op *op)
   struct proposal *p = op->subject;
   const struct node_group *g = p->group;
   int status = final_error(p, g->raft == NULL ? ERROR_UNAVAILABLE : ERROR_NO_QUORUM);
+  report_end(n, p, status);
   proposal_forget(p);
   op_answer(n, op, status, NULL);
 }
@@ -171,12 +181,18 @@ uint64_t node_group_propose_versioned(struct node_group *g, uint64_t version, st
     error = ERROR_BUSY;
   }
   if (error != 0) {
-    groups_answer(gs, op, error, 0, NULL);
+    size_t len = gs->scratch.len;
+    buf_clear(&gs->scratch);
+    buf_printf(&gs->scratch, "the command has %zu bytes, and is larger than its limit of %u", len, NODE_PROPOSAL_MAX_BYTES);
+    struct slice text = buf_slice(&gs->scratch);
+    report_end(n, NULL, error);
+    groups_answer(gs, op, error, 0, error == ERROR_TOO_LARGE && len > NODE_PROPOSAL_MAX_BYTES ? &text : NULL);
     return token;
   }
   struct proposal *p = memory_must(malloc(sizeof *p + gs->scratch.len));
   *p = (struct proposal){.group = g, .op = op, .version = version, .len = gs->scratch.len};
   memcpy(p->command, gs->scratch.data, gs->scratch.len);
+  p->began_ns = n->env.proposal_ended != NULL ? node_now(n) : 0;
   op->subject = p;
   op->forget = proposal_forget;
   g->proposal_count++;

@@ -55,6 +55,7 @@ struct proposal {
   uint64_t at_ns;    /* in flight: time of the last attempt; paused: time of the next one */
   bool appended;     /* this node has appended it as leader, so it may be applied */
   bool maybe_appended;
+  uint64_t began_ns; /* only for env.proposal_ended */
   uint64_t last_attempt;
   unsigned open_attempts; /* attempts that were sent, may be appended, and are unanswered */
   uint64_t attempts[ATTEMPTS_MAX];
