@@ -4,7 +4,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +17,7 @@
 #include "base/error.h"
 #include "base/mix.h"
 #include "cluster/cluster.h"
+#include "host/private_folder.h"
 #include "host/segment_dir.h"
 #include "lab/run/print.h"
 #include "replica/group.h"
@@ -30,16 +33,70 @@ static bool complain(const char *path, const char *why)
   return false;
 }
 
+/* ---- writing ---- */
+
+/* Takes fd; -1 = errno has the reason. */
+static bool write_to(int fd, const char *name, bool (*fill)(void *arg, FILE *file), void *arg)
+{
+  FILE *file = fd < 0 ? NULL : fdopen(fd, "wb");
+  if (file == NULL) {
+    return complain(name, strerror(errno));
+  }
+  bool good = isatty(fd) ? complain(name, "a backup is not written to a terminal: name a file, or use a pipe") : fill(arg, file);
+  if (ferror(file) || fflush(file) != 0 || (fsync(fd) != 0 && errno != EINVAL)) { /* EINVAL: a pipe has nothing to sync */
+    good = complain(name, strerror(errno));
+  }
+  return fclose(file) == 0 ? good : good && complain(name, strerror(errno));
+}
+
+static bool replace_file(const char *path, bool (*fill)(void *arg, FILE *file), void *arg)
+{
+  struct buf part = {0};
+  buf_printf(&part, "%s.part%c", path, '\0');
+  (void)unlink(part.data); /* a leftover would keep its mode */
+  bool good = write_to(open(part.data, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), part.data, fill, arg) &&
+              (rename(part.data, path) == 0 || complain(path, strerror(errno)));
+  if (good) {
+    private_folder_sync_name(path);
+  } else {
+    (void)unlink(part.data);
+  }
+  buf_free(&part);
+  return good;
+}
+
+bool backup_write(const char *path, bool (*fill)(void *arg, FILE *file), void *arg)
+{
+  struct stat st;
+  (void)signal(SIGPIPE, SIG_IGN); /* a reader that has ended is reported */
+  if (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0) {
+    return write_to(dup(STDOUT_FILENO), "stdout", fill, arg);
+  }
+  char *resolved = realpath(path, NULL); /* a link stays, and its target gets the backup */
+  const char *target = resolved != NULL ? resolved : path;
+  bool good = lstat(target, &st) != 0 || S_ISREG(st.st_mode)
+                  ? replace_file(target, fill, arg)
+                  : write_to(open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC | (S_ISLNK(st.st_mode) ? O_CREAT : 0), 0600), path, fill, arg);
+  free(resolved);
+  return good;
+}
+
 /* ---- fetching ---- */
 
+struct source {
+  const char *members;
+  const struct tls_files *tls;
+};
+
 /* Fetches all lines from the member that has made the backup. False: the reason is on stderr. */
-static bool fetch_lines(const char *members, const struct tls_files *tls, FILE *file)
+static bool fetch_lines(void *arg, FILE *file)
 {
+  const struct source *from = arg;
   struct buf member = {0};
   struct buf reply = {0};
   struct buf request = {0};
   struct buf line = {0};
-  bool good = app_request_long(members, tls, "{\"type\":\"vortex.cluster.backup\"}", &reply, &member);
+  bool good = app_request_long(from->members, from->tls, "{\"type\":\"vortex.cluster.backup\"}", &reply, &member);
   struct slice found = good ? json_member(buf_slice(&reply), SLICE("ticket")) : slice_of("", 0);
   char ticket[32];
   snprintf(ticket, sizeof ticket, "%.*s", (int)found.len, found.ptr);
@@ -48,13 +105,13 @@ static bool fetch_lines(const char *members, const struct tls_files *tls, FILE *
     buf_clear(&request);
     buf_clear(&reply);
     buf_printf(&request, "{\"type\":\"vortex.cluster.backup\",\"ticket\":%s,\"number\":%u}%c", ticket, number, '\0');
-    good = app_request(member.data, tls, request.data, &reply);
+    good = app_request(member.data, from->tls, request.data, &reply);
     if (good && !json_value_string(json_member(buf_slice(&reply), SLICE("line")), &line)) {
       break; /* that was the last one */
     }
     good = good && fwrite(line.data, 1, line.len, file) == line.len && fputc('\n', file) != EOF;
   }
-  if (!good) {
+  if (!good && !ferror(file)) {
     lab_print(stderr, "vortex-lua: cluster: backup: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
   }
   buf_free(&member);
@@ -66,24 +123,7 @@ static bool fetch_lines(const char *members, const struct tls_files *tls, FILE *
 
 bool backup_fetch(const char *members, const struct tls_files *tls, const char *path)
 {
-  struct buf part = {0};
-  buf_printf(&part, "%s.part%c", path, '\0');
-  FILE *file = fopen(part.data, "wb");
-  bool good = file != NULL && fetch_lines(members, tls, file);
-  if (file != NULL) {
-    bool written = fflush(file) == 0 && fsync(fileno(file)) == 0;
-    written = fclose(file) == 0 && written;
-    if (good && (!written || rename(part.data, path) != 0)) {
-      good = complain(path, strerror(errno));
-    }
-    if (!good) {
-      (void)unlink(part.data);
-    }
-  } else {
-    complain(part.data, strerror(errno));
-  }
-  buf_free(&part);
-  return good;
+  return backup_write(path, fetch_lines, &(struct source){members, tls});
 }
 
 /* ---- restoring ---- */
@@ -232,8 +272,8 @@ bool backup_restore(const char *path, const char *folder, const char *node, cons
   struct restore r = {.path = path};
   struct buf text = {0};
   int dir = -1;
-  bool good = app_read_file(path, FILE_MAX_BYTES, &text) || complain(path, strerror(errno));
-  if (good && ((mkdir(folder, 0777) != 0 && errno != EEXIST) || (dir = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)) {
+  bool good = app_read_file(strcmp(path, "-") == 0 ? "/dev/stdin" : path, FILE_MAX_BYTES, &text) || complain(path, strerror(errno));
+  if (good && (!private_folder_make(folder) || (dir = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)) {
     good = complain(folder, strerror(errno));
   }
   if (good) {

@@ -6,6 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "host/fds.h"
+
 #define READ_CHUNK_BYTES (1u << 20)
 #define SCRIPT_MAX_BYTES (64u << 20)
 
@@ -35,7 +37,7 @@ int app_copy_stdin(void)
   while (fd >= 0 && (n = read(STDIN_FILENO, chunk, sizeof chunk)) > 0) {
     total += (size_t)n;
     errno = EFBIG;
-    if (total > SCRIPT_MAX_BYTES || write(fd, chunk, (size_t)n) != n) {
+    if (total > SCRIPT_MAX_BYTES || !fds_write_all(fd, chunk, (size_t)n)) {
       break;
     }
   }

@@ -17,6 +17,8 @@ struct tls_files {
   const char *cert; /* the certificate, and any intermediate ones */
   const char *key;
   const char *ca;
+  const char *name; /* for commands: the name that a member's certificate must have; NULL = the host in its address */
+  bool of_member;   /* a member knows the others by their ids, and checks no host names */
 };
 
 struct tls;      /* own certificate and key, and trusted authorities */
