@@ -15,7 +15,7 @@ int atomic_file_write(int dir, const char *name, struct slice text)
 {
   char fresh[64];
   snprintf(fresh, sizeof fresh, "%s.new", name);
-  int fd = openat(dir, fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+  int fd = openat(dir, fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (fd < 0) {
     return -1;
   }

@@ -40,6 +40,7 @@ struct job {
   bool spare;   /* JOB_ALLOCATE: use the spare segment */
   bool yielded; /* JOB_ALLOCATE: the spare segment was deleted to make room */
   int code;     /* result: 0 or an errno */
+  uint64_t took_ns;
   node_disk_fn done;
   void *arg;
 };
@@ -51,6 +52,7 @@ struct durable_disk {
   struct segment_dir segments;
   struct worker_thread writer;
   struct worker_thread preparer;
+  struct histogram syncs;
   bool preparing;
   struct list asked;          /* jobs that wait for durable_disk_submit() */
   uint64_t preallocated_size; /* 0 = there is no spare */
@@ -121,7 +123,10 @@ static int prepare(const struct durable_disk *s, uint64_t size)
 {
   int dir = s->config.dir;
   int code = take_recycled(s);
-  int fd = code != 0 ? -1 : openat(dir, UNREADY, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+  int fd = code != 0 ? -1 : openat(dir, UNREADY, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd >= 0 && segment_dir_copies_on_write(fd)) { /* a segment of an earlier version */
+    code = ftruncate(fd, 0) != 0 ? errno : 0;
+  }
   if (code == 0) {
     code = fd < 0 ? errno : segment_dir_reserve(fd, size);
   }
@@ -146,7 +151,7 @@ static int note_use(struct durable_disk *s)
   if (s->used) {
     return 0;
   }
-  int fd = openat(s->config.dir, USED, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+  int fd = openat(s->config.dir, USED, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) {
     return errno;
   }
@@ -163,6 +168,7 @@ static void run(struct worker_job *base)
     j->code = EIO;
     return;
   }
+  uint64_t began_ns = uv_hrtime();
   switch (j->kind) {
   case JOB_ALLOCATE:
     j->code = allocate(s, j);
@@ -187,6 +193,7 @@ static void run(struct worker_job *base)
     j->code = prepare(s, j->size);
     break;
   }
+  j->took_ns = uv_hrtime() - began_ns;
 }
 
 /* ---- on the loop ---- */
@@ -226,6 +233,9 @@ static void done(struct worker_job *base)
   struct job *j = (struct job *)base;
   struct durable_disk *s = j->disk;
   int error = error_of(j);
+  if (j->kind == JOB_WRITE || j->kind == JOB_SYNC) {
+    histogram_add(&s->syncs, j->took_ns);
+  }
   if (j->yielded) {
     s->preallocated_size = 0;
   }
@@ -377,6 +387,7 @@ struct durable_disk *durable_disk_new(uv_loop_t *loop, struct host_log *log, con
     free(s);
     return NULL;
   }
+  segment_dir_make_private(&s->segments);
   s->used = faccessat(config->dir, USED, F_OK, 0) == 0;
   s->ops = (struct node_disk){
       .self = s,
@@ -397,6 +408,11 @@ struct durable_disk *durable_disk_new(uv_loop_t *loop, struct host_log *log, con
 uint64_t durable_disk_spare(const struct durable_disk *s)
 {
   return s->preallocated_size;
+}
+
+const struct histogram *durable_disk_syncs(const struct durable_disk *s)
+{
+  return &s->syncs;
 }
 
 void durable_disk_close(struct durable_disk *s)

@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+#include "host/histogram.h"
 #include "host/log.h"
 #include "node/env.h"
 
@@ -31,6 +32,9 @@ struct durable_disk *durable_disk_new(uv_loop_t *loop, struct host_log *log, con
 
 /* Size of the preallocated segment; 0 = it is being made, or there is no space for it. */
 uint64_t durable_disk_spare(const struct durable_disk *s);
+
+/* How long the device has taken for each durable write. */
+const struct histogram *durable_disk_syncs(const struct durable_disk *s);
 
 /* Starts the operations requested since the last call. Call it before the loop waits, but after messages to other members are sent: waking
  * a thread may cost this one its processor, and the other members take longer. */

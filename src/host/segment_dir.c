@@ -5,9 +5,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -116,6 +120,18 @@ int segment_dir_open_read_only(struct segment_dir *f, int dir)
   return list_files(f);
 }
 
+void segment_dir_make_private(const struct segment_dir *f)
+{
+  for (size_t i = 0; i < f->found_count; i++) {
+    char name[NAME_BYTES];
+    struct stat st;
+    name_of(f->found[i].number, name);
+    if (fstatat(f->dir, name, &st, 0) == 0 && (st.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+      fchmodat(f->dir, name, st.st_mode & S_IRWXU, 0);
+    }
+  }
+}
+
 static void close_file(const struct segment_dir_open *o)
 {
   close(o->fd);
@@ -169,7 +185,7 @@ static struct segment_dir_open *open_file(struct segment_dir *f, unsigned number
   }
   char name[NAME_BYTES];
   name_of(number, name);
-  int fd = openat(f->dir, name, (f->read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC | flags, 0666);
+  int fd = openat(f->dir, name, (f->read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC | flags, 0600);
   if (fd < 0) {
     return NULL;
   }
@@ -254,6 +270,25 @@ static int sync_fd(int fd, bool all)
   return failed ? errno : 0;
 }
 
+/* btrfs writes each change to a new place, so a preallocated file reserves nothing, unless it has this flag. Only an empty file takes it.
+ * Other file systems refuse or ignore it. */
+static void ask_for_overwrites(int fd)
+{
+  int flags[2] = {0}; /* the kernel uses an int, but the request is declared with a long */
+  if (ioctl(fd, FS_IOC_GETFLAGS, flags) == 0) {
+    flags[0] = (flags[0] & ~(FS_COMPR_FL | FS_NOCOMP_FL)) | FS_NOCOW_FL; /* these exclude each other */
+    ioctl(fd, FS_IOC_SETFLAGS, flags);
+  }
+}
+
+bool segment_dir_copies_on_write(int fd)
+{
+  struct statfs disk;
+  int flags[2] = {0};
+  return fstatfs(fd, &disk) == 0 && (uint32_t)disk.f_type == BTRFS_SUPER_MAGIC && ioctl(fd, FS_IOC_GETFLAGS, flags) == 0 &&
+         (flags[0] & FS_NOCOW_FL) == 0;
+}
+
 int segment_dir_reserve(int fd, uint64_t size)
 {
   struct stat st;
@@ -266,7 +301,12 @@ int segment_dir_reserve(int fd, uint64_t size)
       return ENOSPC;
     }
   }
-  return posix_fallocate(fd, 0, (off_t)size);
+  ask_for_overwrites(fd);
+  int code;
+  do {
+    code = posix_fallocate(fd, 0, (off_t)size);
+  } while (code == EINTR);
+  return code;
 }
 
 int segment_dir_fill(int fd, uint64_t size, bool gently)

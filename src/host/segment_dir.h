@@ -31,6 +31,9 @@ int segment_dir_open(struct segment_dir *f, int dir);
 int segment_dir_open_read_only(struct segment_dir *f, int dir);
 void segment_dir_close(struct segment_dir *f);
 
+/* Takes all permissions on the listed files from group and others, to whom earlier versions gave some. */
+void segment_dir_make_private(const struct segment_dir *f);
+
 /* Number of the next file after this one, 0 = none; and the size of a file, 0 if it did not exist. Both as of the listing. */
 unsigned segment_dir_next(const struct segment_dir *f, unsigned number);
 uint64_t segment_dir_size(const struct segment_dir *f, unsigned number);
@@ -51,6 +54,9 @@ int segment_dir_allocate(struct segment_dir *f, unsigned number, uint64_t size, 
 /* Reserves space for the first `size` bytes of an open file, which grows to at least that size. If there is not enough space, takes none:
  * other programs need the rest. 0 or an errno. */
 int segment_dir_reserve(int fd, uint64_t size);
+
+/* Whether an open file lies on btrfs, and lacks the flag with which segment_dir_reserve() has empty files overwritten in place. */
+bool segment_dir_copies_on_write(int fd);
 
 /* Writes zeroes over the first `size` bytes of an open file. `gently`: syncs after each MiB. With one large sync, a sync of another file,
  * such as the log, would have to wait for all of it. 0 or an errno. */
