@@ -2,6 +2,7 @@
  * leave together, and earlier only if they are many. */
 #include "host/host.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,8 @@
 
 #define NEVER          UINT64_MAX
 #define CLOSE_GRACE_NS (200 * NODE_MS_NS) /* for requests that a script has left in libuv's thread pool */
+#define LOG_RETRY_MS   50                 /* while entries wait for their reader */
+#define LOG_GRACE_MS   1000               /* for that reader, at the end */
 
 struct host {
   struct host_config config;
@@ -31,6 +34,8 @@ struct host {
   uv_idle_t wake_now;      /* the same for a deadline that has passed */
 
   struct host_log log;
+  struct log_queue log_queue; /* of a member */
+  uv_timer_t log_retry;
   struct transport transport;
   struct watchdog watchdog;
   struct stuck stuck;
@@ -242,6 +247,11 @@ static void finish_if_stopped(struct host *h)
   }
 }
 
+static void on_log_retry(uv_timer_t *timer)
+{
+  (void)timer; /* on_prepare() follows */
+}
+
 /* Runs before the loop waits: sends what this iteration has produced. libuv runs the prepare handle that was started first after all
  * others, so the output of scripts' callbacks is included. */
 static void on_prepare(uv_prepare_t *prepare)
@@ -253,6 +263,9 @@ static void on_prepare(uv_prepare_t *prepare)
   learn_name(h);
   h->transport.before_wait(h->transport.self);
   finish_if_stopped(h);
+  if (!host_log_flush(&h->log, 0)) {
+    uv_timer_start(&h->log_retry, on_log_retry, LOG_RETRY_MS, 0);
+  }
   uv_update_time(&h->loop); /* otherwise, timers would be late by the length of this iteration */
   if (!signals_continued()) {
     h->turn_ns = uv_now(&h->loop) * NODE_MS_NS;
@@ -286,6 +299,7 @@ static int init_loop(struct host *h)
   uv_prepare_init(&h->loop, &h->prepare);
   uv_check_init(&h->loop, &h->check);
   uv_timer_init(&h->loop, &h->wake);
+  uv_timer_init(&h->loop, &h->log_retry);
   uv_idle_init(&h->loop, &h->wake_now);
   h->prepare.data = h->check.data = h->wake.data = h->wake_now.data = h->signal_async.data = h;
   uv_prepare_start(&h->prepare, on_prepare);
@@ -320,6 +334,32 @@ static void start_watchdog(struct host *h)
   watchdog_work(&h->watchdog);
 }
 
+static void init_log(struct host *h)
+{
+  host_log_init(&h->log, STDERR_FILENO, h->config.log_level, h->config.log_json);
+  h->log_queue.fd = -1;
+  if (h->config.member != NULL) {
+    tzset();
+    log_queue_attach(&h->log_queue, STDERR_FILENO);
+    h->log.queue = &h->log_queue;
+    h->log.dated = true;
+  }
+  signals_report_out_of_memory(&h->log);
+}
+
+bool host_open_log(struct host *h, const char *path)
+{
+  int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0600);
+  if (fd < 0) {
+    return false;
+  }
+  dup2(fd, STDOUT_FILENO);
+  dup2(fd, STDERR_FILENO);
+  close(fd);
+  log_queue_attach(&h->log_queue, STDERR_FILENO);
+  return true;
+}
+
 struct host *host_new(const struct host_config *config)
 {
   int in = -1;
@@ -333,7 +373,7 @@ struct host *host_new(const struct host_config *config)
   }
   h->config = *config;
   h->wake_ms = NEVER;
-  host_log_init(&h->log, STDERR_FILENO, config->log_level, config->log_json);
+  init_log(h);
 
   uint64_t seed = uv_hrtime() ^ (uint64_t)getpid() << 32;
   uv_random(NULL, NULL, &seed, sizeof seed, 0, NULL);
@@ -348,6 +388,7 @@ struct host *host_new(const struct host_config *config)
     dprintf(STDERR_FILENO, "vortex-lua: cannot use %s: %s\n", what, uv_strerror(error));
   }
   if (error != 0 || (config->open != NULL && config->open(config->open_arg, h, &h->transport) != 0)) {
+    host_log_flush(&h->log, LOG_GRACE_MS);
     return NULL; /* the process exits, which frees the rest */
   }
   if (!config->no_disk && h->transport.disk == NULL) {
@@ -391,12 +432,15 @@ bool host_free(struct host *h)
   assert(h->node == NULL);
   host_close(h);
   h->transport.free(h->transport.self);
+  host_log_flush(&h->log, LOG_GRACE_MS);
   if (uv_loop_close(&h->loop) != 0) {
     return false; /* a thread still uses the loop's memory */
   }
   if (h->disk != NULL) {
     disk_free(h->disk);
   }
+  signals_report_out_of_memory(NULL);
+  log_queue_free(&h->log_queue);
   free(h);
   return true;
 }
@@ -450,4 +494,5 @@ int host_run(struct host *h, struct node *n)
 void host_flush(struct host *h, int timeout_ms)
 {
   h->transport.flush(h->transport.self, timeout_ms);
+  host_log_flush(&h->log, timeout_ms);
 }

@@ -15,6 +15,7 @@ static _Atomic uint64_t stop_ns;
 static _Atomic uint64_t shared_ns; /* time of the last signal that libuv handles, too */
 static atomic_int unheard;
 static atomic_bool continued;
+static _Atomic(const struct host_log *) abort_log;
 static void (*_Atomic libuv_handler)(int signal); /* libuv has one function for all signals (src/unix/signal.c) */
 
 static void wake_loop(void)
@@ -67,7 +68,7 @@ static void on_continue(int signal)
   wake_loop();
 }
 
-static void on_pipe(int signal)
+static void on_ignored(int signal)
 {
   (void)signal;
 }
@@ -79,7 +80,7 @@ static const struct {
     {.signal = SIGINT, .handler = on_stop},
     {.signal = SIGTERM, .handler = on_stop},
     {.signal = SIGCONT, .handler = on_continue},
-    {.signal = SIGPIPE, .handler = on_pipe},
+    {.signal = SIGPIPE, .handler = on_ignored},
 };
 
 enum {
@@ -98,6 +99,29 @@ void signals_start(uv_async_t *wake)
     sigfillset(&action.sa_mask);
     sigaction(handlers[i].signal, &action, NULL);
   }
+}
+
+/* Every failed allocation ends in abort(), in pure modules and in libuv too, with errno as malloc() has left it. That signal is
+ * synchronous, so this handler may format a line. */
+static void on_abort(int signal, siginfo_t *info, void *context)
+{
+  const struct host_log *log = atomic_load(&abort_log);
+  (void)context;
+  if (errno == ENOMEM && log != NULL && info->si_pid == getpid()) {
+    host_log_out_of_memory(log);
+  }
+  raise(signal);
+}
+
+void signals_report_out_of_memory(const struct host_log *log)
+{
+  atomic_store(&abort_log, log);
+  sigaction(SIGABRT, &(struct sigaction){.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO | (int)SA_RESETHAND}, NULL);
+}
+
+void signals_survive_hangup(void)
+{
+  sigaction(SIGHUP, &(struct sigaction){.sa_handler = on_ignored, .sa_flags = SA_RESTART}, NULL);
 }
 
 void signals_end(void)

@@ -1,4 +1,4 @@
-/* Signal handling of the process. Private to host; one user per process.
+/* Signal handling of the process. One user per process.
  *
  * SIGINT and SIGTERM request an orderly shutdown; a second one ends the process at once, whatever it is doing. SIGCONT is recorded. SIGPIPE
  * has an empty handler instead of SIG_IGN, which programs started by the script would inherit. The handlers wake the loop by
@@ -12,10 +12,18 @@
 #include <stdbool.h>
 #include <uv.h>
 
+#include "host/log.h"
+
 #define SIGNALS_SAME_NS UINT64_C(5000000) /* a repeated signal within this time does not count: timeout(1) sends two at once */
 
 /* Installs the handlers. They send to `wake` after each recorded signal; NULL = nobody. */
 void signals_start(uv_async_t *wake);
+
+/* Has an abort() for lack of memory say so in this log, which is borrowed; NULL = in none. */
+void signals_report_out_of_memory(const struct host_log *log);
+
+/* Keeps SIGHUP from ending the process while libuv does not handle it. */
+void signals_survive_hangup(void);
 
 /* Stops waking the loop. The handlers stay: a second signal can still end a slow shutdown. */
 void signals_end(void);

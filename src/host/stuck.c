@@ -23,6 +23,7 @@ void stuck_init(struct stuck *s, const struct host_log *log, const char *member)
   *s = (struct stuck){.is_member = member != NULL};
   atomic_store(&s->node, member != NULL ? member : "-");
   host_log_init(&s->log, log->fd, log->least, log->json);
+  s->log.dated = log->dated;
 }
 
 static void say(struct stuck *s, enum log_level level, const struct buf *text)

@@ -21,6 +21,9 @@ struct transport {
   /* `send` of node/env.h. */
   void (*send)(void *self, struct slice dest, struct slice line, bool originated);
 
+  /* `proposal_ended` of node/env.h. May be NULL. */
+  void (*proposal_ended)(void *self, int error, uint64_t took_ns);
+
   /* The loop is about to wait: send the lines of this iteration. */
   void (*before_wait)(void *self);
 
@@ -60,6 +63,9 @@ void host_receive_scanned(struct host *h, struct slice line, const struct json_e
 
 /* node_resumed(), for after_sigcont. */
 void host_resumed(struct host *h, size_t waiting_bytes);
+
+/* Appends a member's log to this file from now on, with all else on stdout and stderr. False: errno has the reason; nothing has changed. */
+bool host_open_log(struct host *h, const char *path);
 
 uint64_t host_random(struct host *h);
 
