@@ -10,7 +10,7 @@
 
 #include "base/assert.h"
 
-#define PAGE_BYTES  4096
+#define PAGE_BYTES  8192
 #define GRAIN_BYTES 16
 
 /* `data` holds the records in order, each as the key's length (uint16_t), the key and the value; then the end of each (uint32_t). */

@@ -1,6 +1,6 @@
 /* An ordered map from byte strings to byte strings: a B+ tree. Keys are ordered as by memcmp, a prefix first.
  *
- * Records lie side by side in pages of about 4 KiB, and each page is allocated at its exact size. So a record costs about ten bytes beside
+ * Records lie side by side in pages of up to 8 KiB, and each page is allocated at its exact size. So a record costs about ten bytes beside
  * its own, and a change touches a few pages, however large the tree is.
  *
  *   struct btree t = {0};

@@ -9,7 +9,7 @@
 
 enum {
   KEYS = 3000,
-  LONG_BYTES = 6000, /* more than a page */
+  LONG_BYTES = 9000, /* more than a page */
 };
 
 struct world {
@@ -130,7 +130,7 @@ TEST(grows_in_small_steps_and_wastes_little)
   for (int i = 0; i < 50000; i++) {
     assert_true(btree_put(&w.tree, &memory, key_of(&w, i), slice_of(w.noise, 100)));
   }
-  assert_in_range(w.largest, 1, 4500);
+  assert_in_range(w.largest, 1, 8500);
   assert_in_range(w.bytes / w.tree.count, 108, 118);
   btree_free(&w.tree, &memory);
   assert_int_equal(w.bytes, 0);
