@@ -1,78 +1,48 @@
--- A real cluster of three members on this machine, beside etcd and NATS JetStream: durable writes, the same number of clients, the same
--- values, one after the other in the same run. The load is load.c, and others.go for the others: each client has one request in flight.
--- They are measured with a connection each, and sharing one to each member, as those of one process can with all three systems.
---
--- What "durable" means: vortex-lua and etcd sync each write on a majority before they answer. NATS 2.9 has its streams on files, three
--- replicas, and syncs every two minutes: it is faster than it would be if it kept the same promise.
+-- Durable writes of a real cluster beside the other systems of systems.lua: the same clients and values, in turns within each round.
+-- Each client has one request in flight. They have a connection each, or share three, as the clients in one process can.
 local running = require "running"
+local systems = require "systems"
 local tools = require "tools"
 
 local M = {}
 
-local PORT = 23100
 local LOADS = { "1", "64", "256", "64/3", "256/3" } -- clients, or clients/connections
+local READ_LOADS = { "64", "64/3" }
 local VALUE_BYTES = 100
+local SECONDS = 3
 
-local systems = {}
+local SYSTEMS = {
+  { key = "vortex", name = "vortex-lua", promise = "synced on a majority; a new leader has every acknowledged write" },
+  { key = "etcd", name = "etcd", promise = "the same" },
+  { key = "zookeeper", name = "ZooKeeper", promise = "the same", warm_up = 60 }, -- seconds for the JVM's compiler
+  { key = "redis", name = "Redis with WAIT", promise = "synced on the primary and received by a replica; a failover may lose the write" },
+  { key = "nats", name = "NATS JetStream", promise = "received by a majority, and synced within two minutes" },
+}
 
-function systems.vortex(o, folder)
-  local list = table.concat(running.members(o, folder, PORT, 3, "examples/lin_kv.lua"), ",")
-  return function(load, seconds, mode)
-    return tools.run("%s/load %s %s %g %d %s", o.work, list, load, seconds, VALUE_BYTES, mode or "write")
+local function column(rounds, field)
+  local values = {}
+  for i, round in ipairs(rounds) do
+    values[i] = round[field]
   end
+  return values
 end
 
-function systems.etcd(o, folder)
-  local peers, clients, cluster = running.ports(PORT + 20), running.ports(PORT + 30), {}
-  for i = 1, 3 do
-    cluster[i] = ("e%d=http://127.0.0.1:%d"):format(i, peers[i])
+---Medians; of errors the sum, of the longest wait the worst.
+local function summary(rounds)
+  local found = { errors = 0, max = math.max(table.unpack(column(rounds, "max"))) }
+  for _, field in ipairs { "rate", "p50", "p99" } do
+    found[field] = tools.median(column(rounds, field))
   end
-  for i = 1, 3 do
-    local client, peer = "http://127.0.0.1:" .. clients[i], "http://127.0.0.1:" .. peers[i]
-    running.start(("%s/e%d.log"):format(folder, i),
-      "etcd --name e%d --data-dir %s/e%d --listen-client-urls %s --advertise-client-urls %s --listen-peer-urls %s "
-        .. "--initial-advertise-peer-urls %s --initial-cluster %s --initial-cluster-state new",
-      i, folder, i, client, client, peer, peer, table.concat(cluster, ","))
+  for _, round in ipairs(rounds) do
+    found.errors = found.errors + round.errors
   end
-  tools.run("for i in $(seq 100); do ETCDCTL_API=3 etcdctl --endpoints=%s put a b && exit 0; sleep 0.2; done; exit 1",
-    running.addresses(clients))
-  return function(load, seconds)
-    return tools.run("%s/others etcd %s %s %g %d", o.work, running.addresses(clients), load, seconds, VALUE_BYTES)
-  end
+  return found
 end
-
-function systems.nats(o, folder)
-  local peers, clients, routes = running.ports(PORT + 40), running.ports(PORT + 50), {}
-  for i = 1, 3 do
-    routes[i] = ("nats://127.0.0.1:%d"):format(peers[i])
-  end
-  for i = 1, 3 do
-    local path = ("%s/s%d.conf"):format(folder, i)
-    local file = assert(io.open(path, "w"))
-    file:write(("server_name: s%d\nlisten: 127.0.0.1:%d\njetstream { store_dir: %s/s%d }\n"):format(i, clients[i], folder, i))
-    file:write(("cluster { name: bench, listen: 127.0.0.1:%d, routes: [%s] }\n"):format(peers[i], table.concat(routes, ", ")))
-    file:close()
-    running.start(("%s/s%d.log"):format(folder, i), "nats-server -c %s", path)
-  end
-  return function(load, seconds)
-    return tools.run("%s/others nats %s %s %g %d", o.work, running.addresses(clients), load, seconds, VALUE_BYTES)
-  end
-end
-
-local function numbers(text)
-  local list = {}
-  for number in text:gmatch "%S+" do
-    list[#list + 1] = tonumber(number)
-  end
-  return { rate = list[1], errors = list[2], p50 = list[3], p99 = list[4], max = list[5] }
-end
-
-local NAMES = { vortex = "vortex-lua", etcd = "etcd", nats = "NATS JetStream (not synced)" }
 
 local function row(name, what, load, found)
   return {
     name, what, (load:gsub("/", " over ")), tools.number(found.rate), tostring(found.errors), tools.number(found.p50 / 1000),
-    tools.number(found.p99 / 1000), tools.number(found.max / 1000),
+    tools.number(found.p99 / 1000), tools.number(found.max / 1000), tools.number(found.ratio),
   }
 end
 
@@ -93,34 +63,47 @@ end
 
 ---`o`: vortex (the binary), work (a folder with load, floor and others), quick. Prints a table; returns its figures.
 function M.measure(o)
-  local seconds = o.quick and 3 or 10
   local folder = tools.run("mktemp -d %s/cluster-XXXXXX", o.work):match "%S+"
-  local lines, results = { { "", "", "clients", "per second", "errors", "p50 ms", "p99 ms", "max ms" } }, {}
-  results.floor = floor_now(o, folder)
-  for _, system in ipairs { "vortex", "etcd", "nats" } do
-    tools.note("cluster: %s", NAMES[system])
-    local measure = systems[system](o, folder)
-    results[system] = {}
-    for _, load in ipairs(LOADS) do
-      local found = numbers(measure(load, seconds))
-      results[system][load] = found
-      lines[#lines + 1] = row(NAMES[system], "writes", load, found)
-    end
-    if system == "vortex" then
-      results.reads = {}
-      for _, load in ipairs { "64", "64/3" } do
-        local found = numbers(measure(load, seconds, "read"))
-        results.reads[load] = found
-        lines[#lines + 1] = row(NAMES[system], "linearizable reads", load, found)
+  local lines = { { "", "", "clients", "per second", "errors", "p50 ms", "p99 ms", "max ms", "vortex-lua / this" } }
+  local results, commands = { floor = floor_now(o, folder), reads = {} }, {}
+  local function measure(key, load, seconds, mode)
+    return running.load("%s %s %g %d %s", commands[key], load, seconds, VALUE_BYTES, mode)
+  end
+  for _, system in ipairs(SYSTEMS) do
+    tools.note("cluster: starting %s", system.name)
+    results[system.key], commands[system.key] = {}, systems[system.key](o, folder)
+    measure(system.key, "64/3", system.warm_up or 1, "write")
+  end
+  for _, load in ipairs(LOADS) do
+    tools.note("cluster: %s clients", load)
+    local rounds = {}
+    for round = 1, o.quick and 1 or 5 do
+      for i, system in ipairs(SYSTEMS) do
+        rounds[i] = rounds[i] or {}
+        rounds[i][round] = measure(system.key, load, SECONDS, "write")
       end
     end
-    running.stop()
+    for i, system in ipairs(SYSTEMS) do
+      local found = summary(rounds[i])
+      found.ratio = i > 1 and tools.ratio(column(rounds[1], "rate"), column(rounds[i], "rate")) or nil
+      results[system.key][load] = found
+      lines[#lines + 1] = row(system.name, "writes", load, found)
+    end
   end
+  for _, load in ipairs(READ_LOADS) do
+    results.reads[load] = measure("vortex", load, SECONDS, "read")
+    lines[#lines + 1] = row("vortex-lua", "linearizable reads", load, results.reads[load])
+  end
+  running.stop()
   results.floor = floor_now(o, folder, results.floor)
   tools.run("rm -r %s", folder)
   print(("\nReal clusters: three members on this machine, values of %d bytes; \"over 3\" connections, or one for each client\n")
     :format(VALUE_BYTES))
-  tools.print_table(lines, { [4] = true, [5] = true, [6] = true, [7] = true, [8] = true })
+  tools.print_table(lines, { [4] = true, [5] = true, [6] = true, [7] = true, [8] = true, [9] = true })
+  print "\nAn acknowledged write is"
+  for _, system in ipairs(SYSTEMS) do
+    print(("  %-16s %s"):format(system.name, system.promise))
+  end
   print_floor(results.vortex["1"].p50, results.floor)
   return results
 end

@@ -1,6 +1,7 @@
 /* A load on a real cluster: so many clients, each with one request in flight, for so long.
  *
  *   load PORT[,PORT…] CLIENTS[/CONNECTIONS] SECONDS VALUE_BYTES write|read|ping [PAUSE_MS]
+ *   load PORT[,PORT…] CLIENTS[/CONNECTIONS] KEYS VALUE_BYTES grow        writes so many new keys of 12 bytes, in no order
  *
  * A ping is a request of a type that nobody handles: how long it takes is how long the member's loop was held. A client waits PAUSE_MS
  * after each answer. Each has a connection to itself, or they share some: what those of one connection ask in a turn is one write then.
@@ -48,6 +49,7 @@ struct load {
   uint32_t *samples; /* in microseconds */
   size_t sample_count;
   size_t errors;
+  uint64_t new_keys;
 };
 
 static uint64_t now_ns(void)
@@ -86,6 +88,10 @@ static void ask(struct load *l, struct connection *c, size_t client, uint64_t no
   if (strcmp(l->type, "write") == 0) {
     c->out_len +=
         (size_t)sprintf(to, "{\"body\":{\"type\":\"write\",\"key\":%u,\"value\":\"%s\",\"msg_id\":%zu}}\n", who->key, l->value, client + 1);
+  } else if (strcmp(l->type, "grow") == 0) {
+    unsigned key = (unsigned)(l->new_keys++ * 618033989 % 1000000000); /* coprime, so no key comes twice */
+    c->out_len += (size_t)sprintf(to, "{\"body\":{\"type\":\"write\",\"key\":\"key%09u\",\"value\":\"%s\",\"msg_id\":%zu}}\n", key,
+                                  l->value, client + 1);
   } else {
     c->out_len += (size_t)sprintf(to, "{\"body\":{\"type\":\"%s\",\"key\":%u,\"msg_id\":%zu}}\n", l->type, who->key, client + 1);
   }
@@ -153,7 +159,7 @@ static int by_size(const void *a, const void *b)
 int main(int argc, char **argv)
 {
   if (argc != 6 && argc != 7) {
-    fprintf(stderr, "usage: load PORT[,PORT...] CLIENTS[/CONNECTIONS] SECONDS VALUE_BYTES write|read|ping [PAUSE_MS]\n");
+    fprintf(stderr, "usage: load PORT[,PORT...] CLIENTS[/CONNECTIONS] SECONDS|KEYS VALUE_BYTES write|read|ping|grow [PAUSE_MS]\n");
     return 2;
   }
   int ports[64];
@@ -195,7 +201,8 @@ int main(int argc, char **argv)
   for (size_t i = 0; i < connection_count; i++) {
     flush(&connections[i]);
   }
-  while (now_ns() < end) {
+  size_t keys = strcmp(l.type, "grow") == 0 ? strtoul(argv[3], NULL, 10) : 0;
+  while (keys > 0 ? l.sample_count < keys : now_ns() < end) {
     struct epoll_event events[256];
     int n = epoll_wait(poll, events, 256, l.pause_ns > 0 ? 1 : 100);
     for (int i = 0; i < n; i++) {

@@ -20,7 +20,7 @@ local TRANSCRIPTS = has "test -d ../shared/transcripts" and "../shared/transcrip
 local ECHO = "examples/echo.lua"
 local LUA_ECHO = "lua5.4 tests/bench/bare_echo.lua"
 
-local PARTS = { node = true, simulator = true, raft = true, check = true, programs = true }
+local PARTS = { node = true, simulator = true, raft = true, check = true, programs = true, writes = true, growth = true }
 
 local i = 3
 while arg[i] do
@@ -228,7 +228,10 @@ end
 if not only or only == "programs" then
   results.programs = require("programs").measure { vortex = vortex, work = work, quick = quick }
 end
-if only == "cluster" then
+if only == "growth" then
+  results.growth = require("growth").measure { vortex = vortex, work = work, quick = quick }
+end
+if only == "cluster" or only == "writes" then
   results.cluster = require("cluster").measure { vortex = vortex, work = work, quick = quick }
 end
 if only == "cluster" or only == "moments" then

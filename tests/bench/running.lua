@@ -48,6 +48,12 @@ function M.members(o, folder, first_port, count, script)
   return clients, pids
 end
 
+---Runs load.c or others.go. Times are in microseconds.
+function M.load(format, ...)
+  local rate, errors, p50, p99, max = tools.run(format, ...):match "(%d+) (%d+) (%d+) (%d+) (%d+)"
+  return { rate = tonumber(rate), errors = tonumber(errors), p50 = tonumber(p50), p99 = tonumber(p99), max = tonumber(max) }
+end
+
 ---A request to a member, which must succeed.
 function M.call(o, port, body)
   tools.run("%s call --timeout 120 127.0.0.1:%d '%s' >/dev/null", o.vortex, port, require("cjson").encode(body))

@@ -1,5 +1,5 @@
--- A store for moments.lua. "fill" puts many values into its state at once; "write_many" goes through the log, entry by entry.
--- An argument is how many bytes the log grows by between two snapshots.
+-- A store for benchmarks. "fill" puts many values into its state at once; "write_many" goes through the log, entry by entry.
+-- Arguments: how many bytes the log grows by between two snapshots; "map" for a vortex.map as the state.
 local vortex = require "vortex"
 
 local WRITERS = 1000
@@ -7,9 +7,14 @@ local PATIENCE = { timeout = 60 }
 
 local raft = vortex.raft {
   snapshot_bytes = math.tointeger(arg[1]),
+  init = arg[2] == "map" and vortex.map or nil,
   apply = function(store, op)
-    for key = op.key, op.key + (op.count or 1) - 1 do
-      store[key] = op.count and ("%08d"):format(key):rep(op.bytes // 8) or op.value
+    if not op.count then
+      store[op.key] = op.value
+      return
+    end
+    for key = op.key, op.key + op.count - 1 do
+      store[key] = ("%08d"):format(key):rep(op.bytes // 8)
     end
   end,
 }
