@@ -22,12 +22,12 @@
 #define NODE_PROPOSALS_MAX        65536 /* waiting or in flight, per node and group; beyond: ERROR_BUSY */
 #define NODE_PROPOSALS_MAX_BYTES                                                                                                           \
   (4u << 20) /* bytes of their commands, without the last one; beyond: ERROR_BUSY. More could not be answered in time. */
-#define NODE_PROPOSAL_MAX_BYTES (4u << 20)  /* one command; beyond: ERROR_TOO_LARGE */
-#define NODE_RESULT_MAX_BYTES   (4u << 20)  /* one result; beyond, the command is applied but ends with code 13, on every replica */
-#define NODE_RESULTS_MAX_BYTES  (64u << 20) /* stored results of one session; beyond: code 13 as well */
-#define NODE_RESULT_TEXT_MAX    4096        /* bytes of an error's text; the rest is cut off */
-#define NODE_SNAPSHOT_MAX_BYTES (1u << 30)  /* one snapshot; a larger one is neither taken nor accepted from another member */
-#define NODE_APPLY_TURN_NS      NODE_MS_NS  /* after which the rest of the entries waits for the next turn; limits no call of `apply` */
+#define NODE_PROPOSAL_MAX_BYTES (4u << 20)          /* one command; beyond: ERROR_TOO_LARGE */
+#define NODE_RESULT_MAX_BYTES   (4u << 20)          /* one result; beyond, the command is applied but ends with code 13, on every replica */
+#define NODE_RESULTS_MAX_BYTES  (64u << 20)         /* stored results of one session; beyond: code 13 as well */
+#define NODE_RESULT_TEXT_MAX    4096                /* bytes of an error's text; the rest is cut off */
+#define NODE_SNAPSHOT_MAX_BYTES (UINT64_C(1) << 38) /* one snapshot; a larger one is neither taken nor accepted from another member */
+#define NODE_APPLY_TURN_NS      NODE_MS_NS /* after which the rest of the entries waits for the next turn; limits no call of `apply` */
 
 struct node_group;
 
@@ -94,7 +94,8 @@ struct slice node_group_leader(const struct node_group *g); /* empty = unknown *
  *   {"name","id","role","term","leader","vote","commit","applied","last","durable","first",
  *    "snapshot":{"index","term","bytes","taking"},"voters":[…],"learners":[…],"old_voters":[…](if joint),"changing","transferring_to",
  *    "peers":{"n2":{"state","match","next","in_flight","recent"}}(of a leader),
- *    "sessions":[{"id","node","results"}],"proposals":{"waiting","in_flight"},"log_bytes","digest"} */
+ *    "sessions":[{"id","node","results"}],"proposals":{"waiting","in_flight"},"log_bytes","digest",
+ *    "compared","difference":{"entry","of","members":[…],"majority","excluded","text"}(if replicas differ)} */
 void node_group_status(const struct node_group *g, struct buf *out);
 
 /* The id of a member in the Raft core: a hash of its name, never 0. */

@@ -87,6 +87,9 @@ void leader_results(struct node_group *g)
 static void add_result(struct node_group *g, struct origin *o, uint64_t sequence, long long code, struct slice value)
 {
   struct buf *out = &o->results;
+  if (group_is_excluded(g)) {
+    return; /* the origin gets the result from its own replica, or from the next leader */
+  }
   if (out->len > 0 && out->len + value.len > RESULTS_BYTES) {
     send_results(g, o);
   }

@@ -189,6 +189,11 @@ uint64_t node_group_propose_versioned(struct node_group *g, uint64_t version, st
     groups_answer(gs, op, error, 0, error == ERROR_TOO_LARGE && len > NODE_PROPOSAL_MAX_BYTES ? &text : NULL);
     return token;
   }
+  if (group_is_excluded(g)) {
+    report_end(n, NULL, ERROR_UNAVAILABLE);
+    group_refuse_excluded(g, op);
+    return token;
+  }
   struct proposal *p = memory_must(malloc(sizeof *p + gs->scratch.len));
   *p = (struct proposal){.group = g, .op = op, .version = version, .len = gs->scratch.len};
   memcpy(p->command, gs->scratch.data, gs->scratch.len);
@@ -256,6 +261,16 @@ static void lose_session(struct node_group *g)
   }
   s->lowest = s->next = 1;
   group_schedule(g);
+}
+
+void proposals_renew_session(struct node_group *g)
+{
+  if (g->session.id != 0) {
+    lose_session(g);
+  }
+  if (g->opening == NULL) {
+    open_session(g);
+  }
 }
 
 void proposals_check_session(struct node_group *g, uint64_t index)
@@ -528,16 +543,16 @@ uint64_t proposals_later(const struct node_group *g)
 
 /* ---- the end ---- */
 
-void proposals_stop(struct node_group *g)
+void proposals_fail(struct node_group *g, int error)
 {
   for (uint64_t s = g->session.lowest, end = g->session.next; s < end; s++) {
     struct proposal *p = *place(g, s);
     if (p != NULL) {
-      finish(p, final_error(p, ERROR_STOPPED), 0, NULL);
+      finish(p, final_error(p, error), 0, NULL);
     }
   }
   list_each (struct proposal, p, &g->waiting.items, link) {
-    finish(p, final_error(p, ERROR_STOPPED), 0, NULL);
+    finish(p, final_error(p, error), 0, NULL);
   }
 }
 

@@ -119,6 +119,10 @@ static int apply_proposal(struct node_group *g, uint64_t index, const struct wir
     if (error != 0) {
       return error;
     }
+    if (result.switched) { /* what the old script has done is not held against the new one */
+      g->digest = 0;
+      repair_allow(g);
+    }
     code = result.code;
     value = settle_result(buf_slice(&gs->outcome), sessions_kept(g->sessions, c->session), &code);
     effect = EFFECT_APPLIED;
@@ -206,6 +210,7 @@ static int apply_entry(struct node_group *g, uint64_t index, const struct wal_en
   } else if (c.kind == WIRE_OPEN) {
     apply_open(g, index, e->term, &c);
   } else {
+    *(c.session == 0 && mark_is_entry(&c) ? &g->marks.reached : &g->marks.command) = index;
     return apply_proposal(g, index, &c);
   }
   return 0;
@@ -226,6 +231,12 @@ static bool apply_next(struct node_group *g)
   g->applied = index;
   g->applied_term = e.term;
   g->bytes_since_snapshot += e.bytes.len + ENTRY_OVERHEAD;
+  if (g->marks.digests != NULL) {
+    g->marks.digests[index % MARK_DIGESTS] = g->digest;
+    if (g->marks.reached == index) {
+      marks_hash(g);
+    }
+  }
   if (observer != NULL) {
     observer->applied(observer->self, buf_slice(&g->name), gs->self, index, e.term, group_outcome(g, index, NULL));
   }
@@ -237,7 +248,7 @@ bool group_apply(struct node_group *g)
   struct groups *gs = g->groups;
   struct node *n = gs->node;
   struct raft_status status;
-  if (g->applied >= g->commit || gs->stopped) {
+  if (g->applied >= g->commit || gs->stopped || g->repair.paused) {
     return false;
   }
   assert(g->phase == PHASE_IDLE); /* the last update has been carried out */

@@ -105,6 +105,8 @@ static void free_group(struct node_group *g)
   leader_free(g);
   reads_free(g);
   admin_requests_free(g);
+  marks_free(g);
+  buf_free(&g->repair.data);
   buf_free(&g->incoming);
   buf_free(&g->name);
   free(g);
@@ -216,6 +218,7 @@ struct node_group *node_group_open(struct node *n, const struct node_group_confi
   list_init(&g->replies);
   g->grow_more = 1;
   map_init(&g->origins);
+  map_init(&g->marks.peers);
   gs->list = memory_grow(gs->list, &gs->cap, gs->count + 1, sizeof(struct node_group *));
   gs->list[gs->count++] = g;
   dict_put(&gs->by_name, name, g);
@@ -243,6 +246,7 @@ static int start_group(struct node_group *g)
     g->changed = g->applied > 0;
     g->leaderless_since_ns = node_now(gs->node);
     skips_tell(g);
+    repair_recover(g);
     group_schedule(g);
   }
   return error;
@@ -310,6 +314,15 @@ void groups_answer(struct groups *gs, struct op *op, int status, long long code,
     buf_append_slice(&gs->finished_bytes, *value);
   }
   ask_turn(gs);
+}
+
+void group_refuse_excluded(struct node_group *g, struct op *op)
+{
+  struct groups *gs = g->groups;
+  buf_clear(&gs->scratch);
+  buf_printf(&gs->scratch, "raft %s: the state of this member differs from the majority's: ask another member", g->name.data);
+  struct slice text = buf_slice(&gs->scratch);
+  groups_answer(gs, op, ERROR_UNAVAILABLE, 0, &text);
 }
 
 /* Answers completed operations. Those that complete during the calls wait for the next turn. */
@@ -553,6 +566,12 @@ static void turn_of(struct node_group *g)
       storage_tell_capacity(g);
     }
   }
+  if (g->marks.digests != NULL && now >= g->marks.look_ns) {
+    marks_turn(g, now);
+  }
+  if (group_is_excluded(g)) {
+    repair_turn(g, now);
+  }
   proposals_turn(g, now);
   reads_turn(g);
   admin_requests_turn(g, now);
@@ -593,8 +612,8 @@ static void groups_stop(struct node *n)
   struct groups *gs = n->groups;
   gs->stopped = true;
   for (size_t i = 0; i < gs->count; i++) {
-    proposals_stop(gs->list[i]);
-    reads_stop(gs->list[i]);
+    proposals_fail(gs->list[i], ERROR_STOPPED);
+    reads_fail(gs->list[i], ERROR_STOPPED);
     admin_requests_stop(gs->list[i]);
   }
   finish(gs);

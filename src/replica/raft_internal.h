@@ -14,6 +14,9 @@
  *   raft_apply.c       applies committed entries
  *   raft_skip.c        entries that are skipped by configuration
  *   raft_snapshot.c    snapshots: taking, receiving, restoring
+ *   mark.c             entries at which replicas hash their states (mark.h)
+ *   verdict.c          compares the hashes
+ *   repair.c           replaces a state that differs from the majority's
  *   raft_status.c      status
  *
  * The path of a proposal: node_group_propose() → proposals_turn() → leader_append_proposals(), at the leader → group_step() →
@@ -31,6 +34,7 @@
 #include "node/internal.h"
 #include "raft/raft.h"
 #include "replica/group.h"
+#include "replica/mark.h"
 #include "replica/observer.h"
 #include "replica/raft_wire.h"
 #include "replica/session.h"
@@ -174,6 +178,7 @@ enum snapshot_kind {
   SNAPSHOT_MAKING, /* in a child process */
   SNAPSHOT_OWN,
   SNAPSHOT_RECEIVED,
+  SNAPSHOT_FETCHED, /* for a repair */
 };
 
 struct node_group {
@@ -243,6 +248,16 @@ struct node_group {
   uint64_t grow_more;            /* factor on the log growth before the next one; doubled after a failure */
   bool snapshot_lacks_space;     /* a warning about missing disk space was logged */
   uint64_t last_size;
+  uint64_t state_bytes;      /* size of the state when it was last encoded or restored */
+  size_t state_memory;       /* the service's memory then */
+  size_t encoding_memory;    /* … and when the current encoding began */
+  uint64_t hash_index;       /* the mark that the running child hashes; 0 = none */
+  uint64_t snapshot_sent_ns; /* when a chunk was last sent */
+  uint64_t fork_ns;          /* next attempt to get a child */
+  unsigned forks_refused;    /* consecutive attempts that failed */
+
+  struct marks marks;
+  struct repair repair;
 
   /* last values reported to the service */
   bool changed;
@@ -339,6 +354,15 @@ void group_schedule(struct node_group *g);
 struct node_group *groups_find(const struct groups *gs, struct slice name);
 bool group_is_member(const struct node_group *g);
 
+/* Whether this member's state differs from the majority's, and must reach nobody (repair.c). */
+static inline bool group_is_excluded(const struct node_group *g)
+{
+  return g->repair.phase != REPAIR_NONE;
+}
+
+/* Answers an operation of an excluded member. */
+void group_refuse_excluded(struct node_group *g, struct op *op);
+
 /* Completes an operation: behavior.answer is called at the end of the turn. Copies value; NULL = none. */
 void groups_answer(struct groups *gs, struct op *op, int status, long long code, const struct slice *value);
 
@@ -370,7 +394,8 @@ int storage_open(struct groups *gs);
 int storage_recover_group(struct node_group *g); /* creates its core from the log */
 void storage_append(struct node_group *g, const struct raft_storage_append *append, const struct group_payload *payload);
 void storage_append_entry(struct groups *gs, unsigned number, uint8_t type,
-                          struct slice bytes); /* appends an entry to a log group that has no Raft core */
+                          struct slice bytes);                           /* appends an entry to a log group that has no Raft core */
+unsigned storage_find_group(const struct groups *gs, struct slice name); /* its number in the log; 0 = none */
 void storage_pump(struct groups *gs);
 void storage_tell_capacity(struct node_group *g); /* reports the disk space to its core */
 
@@ -392,7 +417,8 @@ void group_append_leader(const struct node_group *g, struct buf *line);      /* 
 /* ---- proposal_origin.c ---- */
 
 void proposals_turn(struct node_group *g, uint64_t now);
-void proposals_stop(struct node_group *g);
+void proposals_fail(struct node_group *g, int error);
+void proposals_renew_session(struct node_group *g);
 void proposals_free(struct node_group *g);
 uint64_t proposals_later(const struct node_group *g); /* time of the next turn; UINT64_MAX = none */
 
@@ -435,7 +461,7 @@ void leader_free(struct node_group *g);
 void reads_turn(struct node_group *g);
 void reads_confirm(struct node_group *g, uint64_t through, uint64_t index);
 void reads_finish(struct node_group *g);
-void reads_stop(struct node_group *g);
+void reads_fail(struct node_group *g, int error);
 void reads_free(struct node_group *g);
 
 /* ---- admin_request.c ---- */
@@ -466,6 +492,12 @@ void skips_tell(const struct node_group *g); /* logs the state of skipped entrie
 
 /* ---- raft_snapshot.c ---- */
 
+#define SNAPSHOT_LARGE_BYTES (1u << 20) /* a state of this size is not encoded on the event loop */
+
+size_t snapshot_service_memory(const struct node_group *g);
+uint64_t snapshot_estimate(const struct node_group *g);                      /* bytes that the state may have by now */
+void snapshot_hash(struct node_group *g);                                    /* hashes the state for marks_hashed(), at once or later */
+void snapshot_adopt(struct node_group *g, uint64_t index, struct buf *data); /* another member's, of an entry that could be applied here */
 void snapshot_consider(struct node_group *g);
 void snapshot_chunk(struct node_group *g, const struct raft_chunk *chunk, struct slice bytes);
 bool snapshot_is_durable(const struct node_group *g); /* a snapshot is durable, but not in effect */

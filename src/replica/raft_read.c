@@ -35,6 +35,10 @@ uint64_t node_group_read(struct node_group *g, uint64_t timeout_ns, void *tag)
     groups_answer(gs, op, ERROR_STOPPED, 0, NULL);
     return token;
   }
+  if (group_is_excluded(g)) {
+    group_refuse_excluded(g, op);
+    return token;
+  }
   struct read *r = memory_must(malloc(sizeof *r));
   *r = (struct read){.group = g, .op = op, .index = UINT64_MAX};
   list_add(&g->reads, &r->link);
@@ -103,10 +107,10 @@ void reads_finish(struct node_group *g)
   }
 }
 
-void reads_stop(struct node_group *g)
+void reads_fail(struct node_group *g, int error)
 {
   list_each (struct read, r, &g->reads, link) {
-    finish_read(r, ERROR_STOPPED);
+    finish_read(r, error);
   }
 }
 

@@ -12,6 +12,7 @@
  *   raft_change    {group, ask, term, members, at}: change the members, unless they have changed since entry `at`
  *   raft_transfer  {group, ask, term, to?}: transfer leadership
  *   raft_done      {group, ask, code, at, leader?, term?}: state of a change or transfer so far; code is "ok" or the name of an error
+ *   raft_fetch, raft_fetched   see repair.c
  *
  * A request names the term in which the receiver is expected to lead, and has no effect in any other. Term 0 is a guess: it is refused,
  * and the refusal names the leader. */
@@ -303,6 +304,9 @@ static const char *receive_core(struct groups *gs, uint64_t from, const struct n
       .chunk = message->type == RAFT_INSTALL_SNAPSHOT ? buf_slice(&gs->in.bytes) : slice_of("", 0),
   };
   group_step(g, &(struct raft_event){.type = RAFT_EVENT_RECEIVE, .message = message}, &payload);
+  if (g->marks.digests != NULL && !gs->stopped && (message->type == RAFT_APPEND || message->type == RAFT_APPEND_RESPONSE)) {
+    marks_read_note(g, message, gs->in.mark);
+  }
   group_schedule(g);
   return NULL;
 }
@@ -333,6 +337,10 @@ static const char *receive_own(struct groups *gs, uint64_t from, const struct no
     wrong = on_transfer(g, from, &f);
   } else if (slice_equal(m->type, SLICE("raft_done"))) {
     wrong = on_done(g, &f);
+  } else if (slice_equal(m->type, SLICE("raft_fetch"))) {
+    wrong = repair_on_fetch(g, from, m->body);
+  } else if (slice_equal(m->type, SLICE("raft_fetched"))) {
+    wrong = repair_on_fetched(g, from, m->body);
   }
   group_schedule(g);
   return wrong;

@@ -19,17 +19,6 @@ enum {
   BACK,
 };
 
-/* The list's group number in the log; 0 = the log has never replaced another one. */
-static unsigned find_list(const struct groups *gs)
-{
-  unsigned number = 1;
-  struct slice name = wal_group_name(gs->wal, number);
-  while (name.len > 0 && !slice_equal(name, SLICE(LOST_NAME))) {
-    name = wal_group_name(gs->wal, ++number);
-  }
-  return name.len > 0 ? number : 0;
-}
-
 static void note(struct groups *gs, uint8_t type, struct slice name)
 {
   storage_append_entry(gs, wal_group(gs->wal, SLICE(LOST_NAME)), type, name);
@@ -37,7 +26,7 @@ static void note(struct groups *gs, uint8_t type, struct slice name)
 
 bool rejoin_has(const struct groups *gs, struct slice name)
 {
-  unsigned number = find_list(gs);
+  unsigned number = storage_find_group(gs, SLICE(LOST_NAME));
   struct wal_entry entry;
   bool named = false;
   bool lost = false;

@@ -40,10 +40,11 @@ static bool find_chunk(struct node_group *g, const struct raft_message *m, struc
 {
   struct slice meta;
   struct slice data;
-  if (!wal_snapshot_get(g->groups->wal, g->number, m->install.index, &meta, &data) || data.len != m->install.size) {
+  if (group_is_excluded(g) || !wal_snapshot_get(g->groups->wal, g->number, m->install.index, &meta, &data) || data.len != m->install.size) {
     return false;
   }
   assert(m->install.offset + m->install.length <= data.len);
+  g->snapshot_sent_ns = node_now(g->groups->node);
   *chunk = slice_of(data.ptr + m->install.offset, (size_t)m->install.length);
   return true;
 }
@@ -68,6 +69,9 @@ static void deliver(struct node_group *g, const struct raft_message *m)
     observer->sent(observer->self, buf_slice(&g->name), gs->self, m);
   }
   wire_encode(line, buf_slice(&g->name), m, gs->entries, chunk, &gs->wire);
+  if (g->marks.digests != NULL && (m->type == RAFT_APPEND || m->type == RAFT_APPEND_RESPONSE)) {
+    marks_write_note(g, m, line);
+  }
   node_line_send(gs->node);
 }
 

@@ -12,6 +12,14 @@
 #include "json/scan.h"
 #include "json/write.h"
 
+#define OLD_MAX_BYTES (1u << 30) /* builds without marks accept no larger snapshot */
+
+enum {
+  MEMORY_PER_BYTE = 4,    /* bytes of the service's memory, garbage included, that count as one of an encoded state */
+  FORKS_REFUSED_MAX = 30, /* attempts to get a child, one a second, until a large state is encoded on the loop after all */
+  SENDING_GROWTH = 4,     /* factor on the log growth while a large snapshot is sent: a newer one makes the transfer begin again */
+};
+
 /* ---- the form ---- */
 
 static void write_head(struct node_group *g, struct buf *out)
@@ -104,6 +112,9 @@ int snapshot_restore(struct node_group *g, uint64_t index, uint64_t term, struct
   g->members = *members;
   g->bytes_since_snapshot = 0;
   g->last_size = data.len;
+  g->state_bytes = state.len;
+  g->state_memory = index > 0 ? snapshot_service_memory(g) : 0;
+  marks_restored(g);
   return 0;
 }
 
@@ -117,6 +128,44 @@ uint64_t snapshot_outcome(struct node_group *g, struct slice data)
 
 /* ---- taking ---- */
 
+size_t snapshot_service_memory(const struct node_group *g)
+{
+  const struct node_behavior *b = &g->groups->node->behavior;
+  return b->memory != NULL ? b->memory(b->self) : 0;
+}
+
+/* The log says nothing about the size: one command may create a million keys, and a million may overwrite one. */
+uint64_t snapshot_estimate(const struct node_group *g)
+{
+  size_t memory = snapshot_service_memory(g);
+  return g->state_bytes + (memory > g->state_memory ? (memory - g->state_memory) / MEMORY_PER_BYTE : 0);
+}
+
+/* What is known of an encoded state. It follows the snapshot, if any, in the output of a child. */
+struct measure {
+  uint64_t bytes;
+  uint64_t hash; /* 0 = not wanted */
+};
+
+static void append_measure(struct buf *out, size_t begin, bool hashes)
+{
+  struct slice state = slice_of(buf_reserve(out, 1) - (out->len - begin), out->len - begin);
+  struct measure measure = {state.len, hashes ? mix_bytes(0, state) | 1 : 0};
+  buf_append(out, &measure, sizeof measure);
+}
+
+static void take_measure(struct node_group *g, uint64_t index, struct buf *data)
+{
+  struct measure measure;
+  data->len -= sizeof measure;
+  memcpy(&measure, data->data + data->len, sizeof measure);
+  g->state_bytes = measure.bytes;
+  g->state_memory = g->encoding_memory;
+  if (measure.hash != 0) {
+    marks_hashed(g, index, measure.hash);
+  }
+}
+
 static uint64_t growth_wanted(const struct node_group *g)
 {
   uint64_t bytes = g->config.snapshot_bytes > g->last_size ? g->config.snapshot_bytes : g->last_size;
@@ -127,13 +176,22 @@ static int encode(struct node_group *g, struct buf *out)
 {
   const struct node *n = g->groups->node;
   write_head(g, out);
+  size_t begin = out->len;
   g->groups->node->applying = true;
   int error = n->behavior.snapshot(n->behavior.self, g->config.tag, out);
   g->groups->node->applying = false;
   if (error != 0) {
     return ERROR_ABORT; /* not the service's own code: ERROR_CRASH means that the child has died */
   }
-  return out->len > g->config.snapshot_max_bytes ? ERROR_TOO_LARGE : 0;
+  if (out->len > OLD_MAX_BYTES && marks_have_old_member(g)) {
+    node_log(n, LOG_ERROR, "raft %s: a member runs an older vortex-lua, which accepts no snapshot above 1 GiB: upgrade it", g->name.data);
+    return ERROR_TOO_LARGE;
+  }
+  if (out->len > g->config.snapshot_max_bytes) {
+    return ERROR_TOO_LARGE;
+  }
+  append_measure(out, begin, g->marks.own.index == g->applied);
+  return 0;
 }
 
 /* A node_child_fn. The child's log lines would be lost, so they are returned if there is no snapshot. */
@@ -154,7 +212,7 @@ static int encode_in_child(void *arg, struct buf *out)
 }
 
 /* Stores the encoded state of g->snapshot_index. */
-static void keep(struct node_group *g, struct buf *data)
+static void store(struct node_group *g, enum snapshot_kind kind, struct buf *data)
 {
   struct groups *gs = g->groups;
   uint64_t made_at;
@@ -163,9 +221,15 @@ static void keep(struct node_group *g, struct buf *data)
   write_meta(gs, c, made_at, &gs->scratch);
   g->grow_more = 1;
   g->last_size = data->len;
-  g->snapshot = SNAPSHOT_OWN;
+  g->snapshot = kind;
   wal_snapshot_save(gs->wal, g->number, g->snapshot_index, g->snapshot_term, buf_slice(&gs->scratch), data);
   storage_pump(gs);
+}
+
+static void keep(struct node_group *g, struct buf *data)
+{
+  take_measure(g, g->snapshot_index, data);
+  store(g, SNAPSHOT_OWN, data);
 }
 
 /* Continues without a snapshot. The next one is taken after twice the log growth. */
@@ -209,6 +273,10 @@ static void on_child_done(void *arg, int error, struct buf *data)
   }
   gs->making = false;
   tell_copied(gs, false);
+  if (g->hash_index != 0 && error == 0) {
+    take_measure(g, g->hash_index, data);
+  }
+  g->hash_index = 0;
   if (g->snapshot == SNAPSHOT_MAKING) {
     g->snapshot = SNAPSHOT_NONE;
     if (error == 0) {
@@ -228,18 +296,33 @@ static void on_child_done(void *arg, int error, struct buf *data)
   node_stop_if_idle(gs->node);
 }
 
-static void take(struct node_group *g)
+static bool start_child(struct node_group *g, node_child_fn make)
 {
   struct groups *gs = g->groups;
   const struct node_env *env = &gs->node->env;
-  /* what has been applied since has mostly replaced what was there */
-  uint64_t about = g->last_size > 0 ? g->last_size : g->bytes_since_snapshot;
-  if (env->run_in_child == NULL || !env->run_in_child(env->self, (size_t)about, encode_in_child, on_child_done, g)) {
-    take_here(g);
-    return;
+  if (gs->making || env->run_in_child == NULL || !env->run_in_child(env->self, (size_t)snapshot_estimate(g), make, on_child_done, g)) {
+    return false;
   }
   gs->making = true;
+  g->forks_refused = 0;
   tell_copied(gs, true);
+  return true;
+}
+
+static void take(struct node_group *g)
+{
+  const struct node *n = g->groups->node;
+  g->encoding_memory = snapshot_service_memory(g);
+  if (!start_child(g, encode_in_child)) {
+    if (n->env.run_in_child != NULL && snapshot_estimate(g) >= SNAPSHOT_LARGE_BYTES && g->forks_refused < FORKS_REFUSED_MAX) {
+      g->forks_refused++;
+      g->fork_ns = node_now(n) + NODE_S_NS;
+      g->snapshot_asked = true;
+    } else {
+      take_here(g);
+    }
+    return;
+  }
   g->snapshot = SNAPSHOT_MAKING;
   g->snapshot_index = g->applied;
   g->snapshot_term = g->applied_term;
@@ -257,10 +340,23 @@ static bool is_asked(const struct node_group *g)
   return g->applied > status.snapshot_index;
 }
 
+static bool is_being_sent(const struct node_group *g)
+{
+  return g->last_size >= SNAPSHOT_LARGE_BYTES && g->bytes_since_snapshot / SENDING_GROWTH < growth_wanted(g) && g->snapshot_sent_ns != 0 &&
+         node_now(g->groups->node) < g->snapshot_sent_ns + g->config.election_timeout_ns;
+}
+
+static bool may_take(const struct node_group *g)
+{
+  const struct groups *gs = g->groups;
+  return g->snapshot == SNAPSHOT_NONE && !gs->stopped && !gs->making && !g->repair.paused &&
+         (g->forks_refused == 0 || node_now(gs->node) >= g->fork_ns);
+}
+
 void snapshot_consider(struct node_group *g)
 {
-  if (g->snapshot == SNAPSHOT_NONE && !g->groups->stopped && !g->groups->making) {
-    bool wanted = g->bytes_since_snapshot >= growth_wanted(g) || is_asked(g);
+  if (may_take(g)) {
+    bool wanted = (g->bytes_since_snapshot >= growth_wanted(g) && !is_being_sent(g)) || is_asked(g);
     g->snapshot_asked = false;
     if (wanted) {
       take(g);
@@ -273,6 +369,52 @@ void node_group_snapshot(struct node_group *g)
   if (g->raft != NULL && !g->groups->stopped) {
     g->snapshot_asked = true;
     group_schedule(g);
+  }
+}
+
+/* ---- hashing ---- */
+
+static int measure_state(void *arg, struct buf *out)
+{
+  struct node_group *g = arg;
+  struct node *n = g->groups->node;
+  struct buf state = {0};
+  n->applying = true;
+  int error = n->behavior.snapshot(n->behavior.self, g->config.tag, &state);
+  n->applying = false;
+  append_measure(&state, 0, error == 0);
+  buf_append(out, state.data + state.len - sizeof(struct measure), sizeof(struct measure));
+  buf_free(&state);
+  return error == 0 ? 0 : ERROR_ABORT;
+}
+
+static int measure_in_child(void *arg, struct buf *out)
+{
+  struct node *n = ((struct node_group *)arg)->groups->node;
+  struct buf said = {0};
+  n->captured_log = &said;
+  int error = measure_state(arg, out);
+  n->captured_log = NULL;
+  buf_free(&said);
+  return error;
+}
+
+/* If a snapshot is due soon, one encoding serves both. A large state gets no hash while another child runs. */
+void snapshot_hash(struct node_group *g)
+{
+  bool large = snapshot_estimate(g) >= SNAPSHOT_LARGE_BYTES;
+  if (may_take(g) && g->grow_more == 1 && g->bytes_since_snapshot >= growth_wanted(g) / 2 && !is_being_sent(g)) {
+    take(g);
+  } else if (start_child(g, measure_in_child)) {
+    g->encoding_memory = snapshot_service_memory(g);
+    g->hash_index = g->applied;
+  } else if (!large) {
+    struct buf out = {0};
+    g->encoding_memory = snapshot_service_memory(g);
+    if (measure_state(g, &out) == 0) {
+      take_measure(g, g->applied, &out);
+    }
+    buf_free(&out);
   }
 }
 
@@ -353,6 +495,36 @@ static void settle_received(struct node_group *g)
   }
 }
 
+void snapshot_adopt(struct node_group *g, uint64_t index, struct buf *data)
+{
+  struct raft_entry entry;
+  uint64_t made_at;
+  g->snapshot_index = index;
+  if (raft_entry(g->raft, index, &entry) && is_snapshot(g, buf_slice(data))) {
+    const struct raft_configuration *members = raft_configuration_at(g->raft, index, &made_at);
+    g->incoming_members = made_at > 0 ? *members : g->first;
+    g->snapshot_term = entry.term;
+    store(g, SNAPSHOT_FETCHED, data);
+  }
+}
+
+static void settle_fetched(struct node_group *g)
+{
+  uint64_t index = g->snapshot_index;
+  struct raft_status status;
+  struct raft_event event = {.type = RAFT_EVENT_SNAPSHOT_TAKEN, .snapshot = {.index = index, .size = settled_data(g, index).len}};
+  if (!g->repair.paused || group_step(g, &event, NULL) != 0) {
+    return;
+  }
+  raft_status(g->raft, &status);
+  if (status.snapshot_index == index) {
+    install(g, settled_data(g, index));
+  }
+  if (status.snapshot_index == index && !g->groups->stopped) {
+    repair_end(g);
+  }
+}
+
 static void settle_own(struct node_group *g)
 {
   uint64_t index = g->snapshot_index;
@@ -364,7 +536,7 @@ static void settle_own(struct node_group *g)
 
 bool snapshot_is_durable(const struct node_group *g)
 {
-  return (g->snapshot == SNAPSHOT_OWN || g->snapshot == SNAPSHOT_RECEIVED) &&
+  return g->snapshot != SNAPSHOT_NONE && g->snapshot != SNAPSHOT_MAKING &&
          wal_snapshot_durable(g->groups->wal, g->number, g->snapshot_index);
 }
 
@@ -374,11 +546,13 @@ bool snapshot_settle(struct node_group *g)
   if (gs->stopped || !snapshot_is_durable(g)) {
     return false;
   }
-  bool own = g->snapshot == SNAPSHOT_OWN;
+  enum snapshot_kind kind = g->snapshot;
   g->snapshot_lacks_space = false;
   g->snapshot = SNAPSHOT_NONE;
-  if (own) {
+  if (kind == SNAPSHOT_OWN) {
     settle_own(g);
+  } else if (kind == SNAPSHOT_FETCHED) {
+    settle_fetched(g);
   } else {
     settle_received(g);
   }

@@ -162,5 +162,6 @@ void node_group_status(const struct node_group *g, struct buf *out)
   write_proposals(out, g);
   snprintf(digest, sizeof digest, "%016" PRIx64, g->digest);
   write_text(out, "digest", digest);
+  verdict_write_status(g, out);
   buf_append_char(out, '}');
 }

@@ -322,6 +322,16 @@ void storage_append(struct node_group *g, const struct raft_storage_append *appe
   wal_append(gs->wal, g->number, &batch);
 }
 
+unsigned storage_find_group(const struct groups *gs, struct slice name)
+{
+  unsigned number = 1;
+  struct slice found = wal_group_name(gs->wal, number);
+  while (found.len > 0 && !slice_equal(found, name)) {
+    found = wal_group_name(gs->wal, ++number);
+  }
+  return found.len > 0 ? number : 0;
+}
+
 void storage_append_entry(struct groups *gs, unsigned number, uint8_t type, struct slice bytes)
 {
   struct wal_entry entry = {.term = 1, .type = type, .bytes = bytes};

@@ -18,12 +18,12 @@ enum {
   FIELDS_MAX = 12,
   CONFIGURATIONS_MAX = 4096, /* in one append: they are large in memory, and the core sends no more entries than that */
 };
-#define SNAPSHOT_LIMIT (UINT64_C(1) << 31)
+#define SNAPSHOT_LIMIT (UINT64_C(1) << 40)
 
 /* ---- snapshot chunks ---- */
 
 /* Snapshot chunks as JSON strings: byte N becomes character U+00NN, so bytes from 0x80 take two in UTF-8. ASCII states stay readable. */
-static void write_chunk_string(struct buf *out, struct slice chunk)
+void wire_write_chunk(struct buf *out, struct slice chunk)
 {
   struct buf text = {0};
   char *to = buf_reserve(&text, chunk.len * 2 + 1);
@@ -41,7 +41,7 @@ static void write_chunk_string(struct buf *out, struct slice chunk)
   buf_free(&text);
 }
 
-static bool read_chunk_string(struct slice value, struct buf *out)
+bool wire_read_chunk(struct slice value, struct buf *out)
 {
   if (!json_value_string(value, out)) {
     return false;
@@ -211,7 +211,7 @@ static void write_field(struct buf *out, const struct field *f, const struct raf
     wire_encode_configuration(out, m->install.configuration, names);
     break;
   case CHUNK:
-    write_chunk_string(out, chunk);
+    wire_write_chunk(out, chunk);
   }
 }
 
@@ -395,7 +395,7 @@ static bool read_field(struct wire_message *w, const struct field *f, struct sli
     w->message.install.configuration = add_configuration(w);
     return wire_decode_configuration(value, &w->configurations[0], names) == 0;
   case CHUNK:
-    return read_chunk_string(value, &w->bytes);
+    return wire_read_chunk(value, &w->bytes);
   }
   return false;
 }
@@ -535,6 +535,8 @@ static const char *read_member(struct wire_message *w, struct walk *k, struct sl
     *wrong = read_field(w, f, value, names) ? NULL : f->wrong;
   } else if (slice_equal(name, SLICE("group"))) {
     k->wrong_group = read_group(w, value) ? NULL : "group is not a name";
+  } else if (slice_equal(name, SLICE("mark"))) {
+    w->mark = value;
   }
   return behind;
 }
@@ -599,6 +601,7 @@ int wire_decode(struct wire_message *w, struct slice type, struct slice body, co
 {
   const struct message_format *format = find_format(type);
   w->group = slice_of("", 0);
+  w->mark.len = 0;
   w->message = (struct raft_message){0};
   w->configuration_count = 0;
   buf_clear(&w->bytes);

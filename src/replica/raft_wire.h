@@ -12,7 +12,7 @@
  * Bytes of entries are canonical JSON (json/canonical.h): who receives them puts them into that form again, since others may reprint lines.
  * Numbers of the core have 64 bits and are written as the signed integers of the same bits. Those that are random (sessions, incarnations,
  * nonces) are kept below 2^53 by who makes them, for the eye.
- * Refused: entries beyond WAL_ENTRY_MAX_BYTES, snapshots of 2 GiB or more, more than 4,096 configurations in one append. */
+ * Refused: entries beyond WAL_ENTRY_MAX_BYTES, snapshots of 1 TiB or more, more than 4,096 configurations in one append. */
 #ifndef VORTEX_REPLICA_RAFT_WIRE_H
 #define VORTEX_REPLICA_RAFT_WIRE_H
 
@@ -36,6 +36,7 @@ void wire_encode(struct buf *out, struct slice group, const struct raft_message 
 /* A received message. Owns the memory that its parts point to, and is reused for the next message. */
 struct wire_message {
   struct slice group;          /* borrowed from the body, or from memory here */
+  struct slice mark;           /* the note of mark.c, borrowed from the body; empty = none */
   struct raft_message message; /* from and to are the caller's to set; entries point to `entries` */
   struct raft_entry *entries;  /* owned */
   struct wal_entry *payloads;  /* owned; of the same entries, canonical; bytes lie in `bytes` */
@@ -57,6 +58,10 @@ int wire_decode(struct wire_message *w, struct slice type, struct slice body, co
 
 /* Whether a type is one of the core's messages. */
 bool wire_is_core(struct slice type);
+
+/* A chunk of a snapshot as a JSON string, and back. False: it is none. */
+void wire_write_chunk(struct buf *out, struct slice chunk);
+bool wire_read_chunk(struct slice value, struct buf *out);
 
 /* ---- entries ---- */
 

@@ -61,6 +61,7 @@ local function add_group(lines, status)
   for _, id in ipairs(status.learners) do
     lines[#lines + 1] = ("  %-8s learns  %s"):format(id, progress(status, id))
   end
+  lines[#lines + 1] = status.difference and "  WARNING: " .. status.difference.text
 end
 
 ---@param known table cluster/cluster.h: cluster_describe; leaving: ids

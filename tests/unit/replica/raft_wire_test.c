@@ -450,7 +450,7 @@ static void expect_install(uint64_t size, uint64_t offset, uint64_t length, cons
 
 TEST(test_chunks)
 {
-  const uint64_t most = (UINT64_C(1) << 31) - 1;
+  const uint64_t most = (UINT64_C(1) << 40) - 1;
   expect_install(3, 0, 3, "abc", true);
   expect_install(4, 1, 3, "a\\u0062\\u00ff", true);
   expect_install(most, most - 3, 3, "abc", true);

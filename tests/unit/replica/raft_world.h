@@ -16,7 +16,7 @@
 #include "json/envelope.h"
 
 #define WORLD_NODES         5
-#define WORLD_FILES         64
+#define WORLD_FILES         256
 #define WORLD_SEGMENT_BYTES (64u << 10)
 #define WORLD_TAGS          4096
 #define LATENCY_NS          NODE_MS_NS
@@ -53,12 +53,16 @@ struct member {
   char name[16];
   struct node *node; /* NULL = dead */
   struct node_group *group;
+  struct node_group *second; /* with world.second_watch */
+  bool without_marks;        /* like a build that has none */
   unsigned incarnation;
   uint64_t wake_ns;
   unsigned wakes; /* that came */
 
   /* the service */
   struct buf text;
+  struct buf second_text;
+  size_t memory;  /* that it says it uses */
   uint64_t count; /* commands applied by this incarnation */
   unsigned changes;
   bool stopped;
@@ -122,7 +126,10 @@ struct world {
   struct outcome outcomes[WORLD_TAGS];
   struct buf log;
   struct raft_safety *watch;
-  bool unwatched; /* somebody here speaks for a member, and need not be right */
+  struct raft_safety *second_watch; /* NULL = members open no second group */
+  uint64_t mark_every_ns;           /* if set, the watch lets replicas differ */
+  size_t aside_min;                 /* smaller states are not made aside */
+  bool unwatched;                   /* somebody here speaks for a member, and need not be right */
   struct node_observer hooks;
   unsigned sends; /* lines between members */
   unsigned sends_with[2];
@@ -157,6 +164,7 @@ static inline void end_call(struct world *w)
     }
   }
   const char *failure = w->watch == NULL ? NULL : raft_safety_failure(w->watch);
+  failure = failure == NULL && w->second_watch != NULL ? raft_safety_failure(w->second_watch) : failure;
   if (failure != NULL) {
     fail_msg("%s\n%.*s", failure, (int)w->log.len, w->log.data);
   }
@@ -258,7 +266,9 @@ static inline void env_log(void *self, enum log_level level, struct slice text)
 static inline bool env_aside(void *self, size_t about, node_child_fn make, node_child_done_fn made, void *arg)
 {
   struct member *m = self;
-  (void)about;
+  if (about < m->world->aside_min) {
+    return false;
+  }
   struct event *e = post(m->world, m->world->aside_ns);
   *e = (struct event){.at_ns = e->at_ns, .sequence = e->sequence, .kind = EVENT_MADE, .to = m->index, .incarnation = m->incarnation};
   e->made = made;
@@ -391,7 +401,7 @@ static inline void on_complete(void *self, uint64_t token, void *tag, int status
 static inline int on_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result)
 {
   struct member *m = self;
-  (void)group;
+  struct buf *text = group != NULL ? group : &m->text;
   (void)index;
   act(m, ACT_APPLY);
   if (holds(command, m->refuses)) {
@@ -414,16 +424,15 @@ static inline int on_apply(void *self, void *group, uint64_t index, struct slice
     return 0;
   }
   m->count++;
-  buf_append_slice(&m->text, command);
-  buf_printf(result->value, "{\"size\":%zu,\"was\":%.*s}", m->text.len, (int)command.len, command.ptr);
+  buf_append_slice(text, command);
+  buf_printf(result->value, "{\"size\":%zu,\"was\":%.*s}", text->len, (int)command.len, command.ptr);
   return 0;
 }
 
 static inline int on_snapshot(void *self, void *group, struct buf *out)
 {
   struct member *m = self;
-  (void)group;
-  buf_append_slice(out, buf_slice(&m->text));
+  buf_append_slice(out, buf_slice(group != NULL ? group : &m->text));
   m->snapshots++;
   if (m->snapshot_error != 0) {
     node_log(m->node, LOG_ERROR, "this cannot be kept");
@@ -434,9 +443,9 @@ static inline int on_snapshot(void *self, void *group, struct buf *out)
 static inline int on_restore(void *self, void *group, struct slice state)
 {
   struct member *m = self;
-  (void)group;
-  buf_clear(&m->text);
-  buf_append_slice(&m->text, state);
+  struct buf *text = group != NULL ? group : &m->text;
+  buf_clear(text);
+  buf_append_slice(text, state);
   return 0;
 }
 
@@ -446,6 +455,11 @@ static inline void on_copied(void *self, bool begins)
   assert_true(m->copied != begins);
   m->copied = begins;
   m->world->forks += begins;
+}
+
+static inline size_t on_memory(void *self)
+{
+  return ((struct member *)self)->memory;
 }
 
 static inline void on_changed(void *self, void *group)
@@ -490,42 +504,52 @@ static inline void on_stop(void *self)
 
 /* ---- the watch ---- */
 
+static inline struct raft_safety *watch_of(const struct world *w, struct slice group)
+{
+  return slice_equal(group, SLICE("main")) ? w->watch : w->second_watch;
+}
+
+static inline uint64_t judged(const struct world *w, uint64_t outcome)
+{
+  return w->mark_every_ns > 0 ? 0 : outcome;
+}
+
 static inline void watch_started(void *self, struct slice group, const struct raft *r, const struct raft_recovered *recovered, uint64_t id,
                                  uint64_t (*hash)(void *arg, uint64_t index), void *arg)
 {
-  if (slice_equal(group, SLICE("main"))) {
-    raft_safety_started(((struct world *)self)->watch, r, recovered, id, hash, arg);
+  if (watch_of(self, group) != NULL) {
+    raft_safety_started(watch_of(self, group), r, recovered, id, hash, arg);
   }
 }
 
 static inline void watch_stepped(void *self, struct slice group, uint64_t id, const struct raft_status *before,
                                  const struct raft_event *event, const struct raft_update *update)
 {
-  if (slice_equal(group, SLICE("main"))) {
-    raft_safety_stepped(((struct world *)self)->watch, id, before, event, update);
+  if (watch_of(self, group) != NULL) {
+    raft_safety_stepped(watch_of(self, group), id, before, event, update);
   }
 }
 
 static inline void watch_sent(void *self, struct slice group, uint64_t id, const struct raft_message *message)
 {
-  if (slice_equal(group, SLICE("main"))) {
-    raft_safety_sent(((struct world *)self)->watch, id, message);
+  if (watch_of(self, group) != NULL) {
+    raft_safety_sent(watch_of(self, group), id, message);
   }
 }
 
 static inline void watch_applied(void *self, struct slice group, uint64_t id, uint64_t index, uint64_t term, uint64_t outcome)
 {
   assert_int_not_equal(outcome, 0);
-  if (slice_equal(group, SLICE("main"))) {
-    raft_safety_applied(((struct world *)self)->watch, id, index, term, outcome);
+  if (watch_of(self, group) != NULL) {
+    raft_safety_applied(watch_of(self, group), id, index, term, judged(self, outcome));
   }
 }
 
 static inline void watch_restored(void *self, struct slice group, uint64_t id, uint64_t index, uint64_t outcome)
 {
   assert_int_not_equal(outcome, 0);
-  if (slice_equal(group, SLICE("main"))) {
-    raft_safety_restored(((struct world *)self)->watch, id, index, outcome);
+  if (watch_of(self, group) != NULL) {
+    raft_safety_restored(watch_of(self, group), id, index, judged(self, outcome));
   }
 }
 
@@ -550,8 +574,8 @@ static inline void watch_denied(void *self, struct slice group, uint64_t id, uin
 
 static inline void watch_ended(void *self, struct slice group, uint64_t id)
 {
-  if (slice_equal(group, SLICE("main"))) {
-    raft_safety_ended(((struct world *)self)->watch, id);
+  if (watch_of(self, group) != NULL) {
+    raft_safety_ended(watch_of(self, group), id);
   }
 }
 
@@ -605,6 +629,7 @@ static inline void start_member(struct world *w, unsigned index)
                                    .snapshot = on_snapshot,
                                    .restore = on_restore,
                                    .child_running = on_copied,
+                                   .memory = on_memory,
                                    .changed = on_changed,
                                    .answer = on_answer,
                                    .busy = on_busy,
@@ -613,6 +638,7 @@ static inline void start_member(struct world *w, unsigned index)
   config.hold_ns = 0;
   config.segment_bytes = WORLD_SEGMENT_BYTES;
   config.observer = w->unwatched ? NULL : &w->hooks;
+  config.mark_every_ns = m->without_marks ? 0 : w->mark_every_ns;
   config.skips = w->skips;
   m->node = node_new(&config, &env, &behavior);
   struct slice voters[WORLD_NODES];
@@ -625,6 +651,11 @@ static inline void start_member(struct world *w, unsigned index)
   int error = 0;
   m->group = node_group_open(m->node, &group, &error);
   assert_non_null(m->group);
+  if (w->second_watch != NULL) {
+    group.name = SLICE("second");
+    group.tag = &m->second_text;
+    m->second = node_group_open(m->node, &group, &error);
+  }
   init_member(m);
 }
 
@@ -693,6 +724,7 @@ static inline void world_free(struct world *w)
     struct member *m = &w->members[i];
     node_free(m->node);
     buf_free(&m->text);
+    buf_free(&m->second_text);
     for (unsigned k = 0; k < WORLD_FILES; k++) {
       buf_free(&m->files[k].cache);
       buf_free(&m->files[k].durable);
@@ -705,6 +737,7 @@ static inline void world_free(struct world *w)
   free(w->events);
   buf_free(&w->log);
   raft_safety_free(w->watch);
+  raft_safety_free(w->second_watch);
   free(w);
 }
 
