@@ -55,6 +55,7 @@ static int run(struct script *s, const char *what, lua_CFunction fn, void *arg)
   lua_pushcfunction(L, fn);
   lua_pushlightuserdata(L, arg);
   int status = lua_pcall(L, 1, 0, 1);
+  script_maps_pack(s, L);
   limits_end_fsm(s);
   s->fsm_callback = outer;
   return status;
