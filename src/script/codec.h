@@ -21,6 +21,14 @@
 
 struct script;
 
+/* The decoder's cache of names: keys and types repeat, and finding them here is faster than having Lua intern them. Zero = empty. */
+#define CODEC_NAMES 64
+struct codec_name {
+  const char *bytes; /* of the Lua string */
+  unsigned len;
+  int ref; /* keeps it in the registry */
+};
+
 /* The reason for an encoding error, such as "NaN", and the path to the value, such as "messages[3].x". */
 struct codec_error {
   char path[240];
