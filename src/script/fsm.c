@@ -41,6 +41,11 @@ void fsm_open(struct script *s)
   }
 }
 
+lua_State *script_fsm_thread(struct script *s)
+{
+  return s->fsm_thread;
+}
+
 /* Calls fn(arg) as the state machine function `what`, with arg as a light userdata. Returns Lua's status; an error is on top of
  * fsm_thread's stack. */
 static int run(struct script *s, const char *what, lua_CFunction fn, void *arg)

@@ -117,6 +117,9 @@ const char *script_handler_position(const struct script *s, struct slice type);
 /* The main thread of the Lua state. */
 lua_State *script_lua(struct script *s);
 
+/* The thread on which the functions of state machines run; NULL = no group is open. For a hook. */
+lua_State *script_fsm_thread(struct script *s);
+
 /* The node it is attached to; NULL = none. */
 struct node *script_node(const struct script *s);
 
