@@ -17,6 +17,7 @@
 #include "base/error.h"
 #include "base/mix.h"
 #include "cluster/cluster.h"
+#include "host/atomic_file.h"
 #include "host/private_folder.h"
 #include "host/segment_dir.h"
 #include "lab/run/print.h"
@@ -136,6 +137,7 @@ struct restore {
   struct buf group; /* name of the group whose state is being read */
   struct buf data;
   struct buf scratch;
+  struct slice head; /* the first line */
   unsigned groups;
 };
 
@@ -227,6 +229,7 @@ static bool take_lines(struct restore *r, struct slice text)
     if (number == 0 && !slice_equal(json_member(line, SLICE("backup")), SLICE("1"))) {
       return complain(r->path, "this is no backup, or one of another version");
     }
+    r->head = number == 0 ? line : r->head;
     struct slice count = json_member(line, SLICE("end"));
     int64_t wanted = -1;
     if (count.len > 0) {
@@ -264,7 +267,11 @@ static bool write_log(struct restore *r, int dir, const char *folder, const char
                                         .segment_bytes = CLUSTER_SEGMENT_BYTES,
                                         .sync = true,
                                         .checks = true});
-  return take_lines(r, text) && (fsync(dir) == 0 || complain(folder, strerror(errno)));
+  if (!take_lines(r, text)) {
+    return false;
+  }
+  bool has_scripts = json_value_string(json_member(r->head, SLICE("scripts")), &r->scratch);
+  return (has_scripts ? atomic_file_write(dir, "scripts", buf_slice(&r->scratch)) : fsync(dir)) == 0 || complain(folder, strerror(errno));
 }
 
 bool backup_restore(const char *path, const char *folder, const char *node, const struct membership *founders, uint64_t *hash)

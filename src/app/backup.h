@@ -2,7 +2,7 @@
  *
  * A backup is a file of JSON lines, made by lua/vortex/cluster/backup.lua:
  *
- *   {"backup":1,"cluster":"5f3a…","groups":2}
+ *   {"backup":1,"cluster":"5f3a…","groups":2,"scripts":"…"}   scripts: the data folder's file of that name; optional
  *   {"group":"main","state":"{…"}               part of a state, as in snapshots (script/state_codec.h); the parts of a group are in order
  *   {"end":7}                                   number of the lines before this one */
 #ifndef VORTEX_APP_BACKUP_H

@@ -63,6 +63,8 @@ static const struct option_row rows[] = {
     {"--tls-cert", "FILE", option_text, AT(tls.cert), .help = "this client's certificate, for a cluster with TLS …"},
     {"--tls-key", "FILE", option_text, AT(tls.key), .help = "… the key to it …"},
     {"--tls-ca", "FILE", option_text, AT(tls.ca), .help = "… and who has to have signed the members' certificates"},
+    {"--tls-name", "NAME", option_text, AT(tls.name), .added = true,
+     .help = "the name that the member's certificate must have (default: HOST)"},
     OPTION_HELP("this text"),
     OPTION_VERSION("the version"),
     {.help = "\n"
@@ -431,6 +433,12 @@ static bool take_members(struct call *c, char *text)
 }
 
 /* False: TLS cannot be used; the reason is on stderr. */
+static void print_warning(void *arg, const char *text)
+{
+  (void)arg;
+  lab_print(stderr, "vortex-lua: warning: %s", text);
+}
+
 static bool take_tls(struct call *c, const struct tls_files *files)
 {
   struct buf why = {0};
@@ -438,7 +446,13 @@ static bool take_tls(struct call *c, const struct tls_files *files)
     return true;
   }
   signal(SIGPIPE, SIG_IGN); /* OpenSSL writes to the socket without MSG_NOSIGNAL */
+  static bool has_warned;   /* a command may make many requests */
   c->targets.tls = tls_new(files, &why);
+  c->targets.tls_files = files;
+  if (c->targets.tls != NULL && !files->of_member && !has_warned) {
+    has_warned = true;
+    tls_warnings(c->targets.tls, files, print_warning, NULL);
+  }
   if (c->targets.tls == NULL) {
     lab_print(stderr, "vortex-lua: %.*s", (int)why.len, why.data);
   }

@@ -283,12 +283,43 @@ static void on_connected(struct race *r, struct attempt *a)
   buf_append_str(&a->out, PROBE);
 }
 
+/* Checks the name in the member's certificate, before any request is sent. `line` is its answer to the probe. False: `why` is set. */
+static bool check_name(const struct connection_targets *targets, struct attempt *a, struct slice line)
+{
+  static bool has_warned; /* a command may connect many times */
+  struct tls_link *link = a->connection.tls;
+  if (link == NULL || targets->tls_files->of_member) {
+    return true;
+  }
+  const char *wanted = targets->tls_files->name;
+  const char *host = wanted != NULL ? wanted : targets->members[a->member].host;
+  struct json_error error;
+  struct buf id = {0};
+  bool has_id = json_scan(line, &error) == 0 && json_value_c_string(json_member(line, SLICE("src")), &id);
+  enum tls_host found = tls_link_check_host(link, host[0] != '\0' ? host : "localhost", has_id ? id.data : "");
+  buf_free(&id);
+  if (found == TLS_HOST_DIFFERS || (found == TLS_HOST_UNNAMED && wanted != NULL && !tls_link_names(link, wanted))) {
+    snprintf(a->connection.why, sizeof a->connection.why, "%s", tls_link_why(link));
+    return false;
+  }
+  if (found == TLS_HOST_UNNAMED && wanted == NULL && !has_warned) {
+    has_warned = true;
+    lab_print(stderr,
+              "vortex-lua: warning: the certificate of %s has no host names, so any server of this authority could answer. Give it a "
+              "subjectAltName, or give the member's id as --tls-name",
+              host);
+  }
+  return true;
+}
+
 static void probe(struct race *r, struct attempt *a)
 {
   bool is_open = connection_read(&a->connection, &a->in);
   const char *end = is_open ? memchr(a->in.data, '\n', a->in.len) : NULL;
   if (end != NULL && connection_is_turned_away(slice_of(a->in.data, (size_t)(end - a->in.data)))) {
     fail(r, a, "this member has too many clients");
+  } else if (end != NULL && !check_name(r->targets, a, slice_of(a->in.data, (size_t)(end - a->in.data)))) {
+    fail(r, a, NULL);
   } else if (end != NULL) {
     a->state = ATTEMPT_WON;
   } else if (a->in.len > READ_BYTES) {

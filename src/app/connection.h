@@ -15,6 +15,7 @@ struct connection_targets {
   size_t count;
   size_t current;  /* index of the one to try first; afterwards, of the connected one */
   struct tls *tls; /* NULL = no TLS */
+  const struct tls_files *tls_files;
 };
 
 struct connection {

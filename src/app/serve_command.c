@@ -2,6 +2,7 @@
  * --cluster, or from a running cluster (--join). Later starts take it from the data folder. */
 #include "app/serve_command.h"
 
+#include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 
 #include "app/backup.h"
 #include "app/config_file.h"
+#include "app/environment.h"
 #include "app/join.h"
 #include "app/options.h"
 #include "app/run.h"
@@ -17,6 +19,7 @@
 #include "base/memory.h"
 #include "base/mix.h"
 #include "host/segment_dir.h"
+#include "host/signals.h"
 #include "lab/run/print.h"
 
 #define CLIENT_IDLE_MS 600000
@@ -31,6 +34,7 @@ struct serve {
   struct address listen;
   struct address client;
   struct address http;
+  struct address https;
   struct join join;    /* no `members` = --join is not given */
   const char *restore; /* backup for the first start; NULL = none */
   struct skip_list skips;
@@ -158,7 +162,9 @@ static const struct option_row rows[] = {
     {"--client-idle", "SECONDS", parse_idle, AT(config.idle_ms), .help = "close idle client connections after this time (default: 600)"},
     {"--http", "HOST:PORT", parse_address, AT(http),
      .help = "speak HTTP there: POST /rpc, GET /status, /health, /readyz, /livez and /metrics"},
-    {"--http-name", "NAME", option_text, AT(config.http_name), .help = "another name by which clients may call that server"},
+    {"--https", "HOST:PORT", parse_address, AT(https), .added = true,
+     .help = "the same with TLS, as --tls-cert. Clients need a certificate, except for the three probes"},
+    {"--http-name", "NAME", option_text, AT(config.http_name), .help = "another name by which clients may call the --http server"},
     {"--address", "HOST:PORT", parse_reachable, AT(address),
      .help = "where the others can reach this member, with --join or when it has moved: there it listens. They\n"
              "hear it by `vortex-lua cluster add`"},
@@ -176,6 +182,7 @@ static const struct option_row rows[] = {
      .help = "a member that has always been alone listens this long before it serves: if its folder was\n"
              "lost, its former members call (default: 3)"},
     {"--log-level", "LEVEL", options_log_level, AT(common.log_level), .help = "debug, info, warn or error (default: info)"},
+    {"--log-file", "FILE", option_path, AT(config.log_file), .added = true, .help = "append the log to FILE instead of stderr"},
     {"--log-json", NULL, option_flag, AT(common.log_json), .help = "write the log as JSON lines"},
     {"--rpc-timeout", "SECONDS", option_positive_seconds, AT(common.rpc_timeout_ns), .help = "default timeout of an RPC (default: 1)"},
     {"--max-line", "BYTES", option_count, AT(common.line_max_bytes), .max = OPTIONS_LINE_MAX,
@@ -192,6 +199,9 @@ static const struct option_row rows[] = {
      .help = "enter a running cluster: where some of its members listen for clients. From another machine,\n"
              "`vortex-lua cluster add` on one of theirs comes first"},
     {.help = "\n"
+             "Each option is also read from the environment: VORTEX_DATA=DIR, VORTEX_LOG_JSON=true. The command line counts\n"
+             "more, --config less. SIGHUP reopens the log file and reloads the certificates.\n"
+             "\n"
              "Example, three members on this machine (the first one):\n"
              "  vortex-lua serve --id n1 --cluster n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003 \\\n"
              "    --data /tmp/n1 --client 127.0.0.1:8001 examples/lin_kv.lua"},
@@ -288,6 +298,9 @@ static bool is_complete(const struct serve *s)
               : s->config.membership.count == 0 ? "--cluster"
                                                 : NULL;
   }
+  if (missing == NULL && s->config.https != NULL && s->config.tls.cert == NULL) {
+    missing = "--https: --tls-cert";
+  }
   if (missing != NULL) {
     fprintf(stderr, "vortex-lua: %s is missing (%s shows how)\n", missing, help_command);
     return false;
@@ -327,10 +340,10 @@ static bool take_config_path(const struct option_row *row, const char *text, voi
   return row->parse != parse_config || option_text(row, text, path);
 }
 
-/* Reads the file of --config before the rest of the command line, so that the command line overrides it. */
+/* Reads the file of --config, the environment and the command line: each overrides the one before. */
 static enum options_result read_options(struct serve *s, int argc, char **argv, int *rest)
 {
-  const char *path = NULL;
+  const char *path = environment_get("--config");
   struct command_line first_pass = command_line;
   first_pass.take = take_config_path;
   enum options_result result = command_line_parse(&first_pass, (void *)&path, argc, argv, rest);
@@ -341,10 +354,11 @@ static enum options_result read_options(struct serve *s, int argc, char **argv, 
     return OPTIONS_BAD;
   }
   s->has_read_config = true;
-  result = command_line_parse(&command_line, s, argc, argv, rest);
+  result = environment_read(&command_line, s) ? command_line_parse(&command_line, s, argc, argv, rest) : OPTIONS_BAD;
   s->config.listen = s->listen.port[0] != '\0' ? &s->listen : NULL;
   s->config.clients = s->client.port[0] != '\0' ? &s->client : NULL;
   s->config.http = s->http.port[0] != '\0' ? &s->http : NULL;
+  s->config.https = s->https.port[0] != '\0' ? &s->https : NULL;
   return result;
 }
 
@@ -383,14 +397,30 @@ static enum options_result parse(struct serve *s, int argc, char **argv)
   return OPTIONS_RUN;
 }
 
+/* A log file takes the place of stderr. Whoever has started a member that fails is told where to look. */
+static int run(struct serve *s)
+{
+  int original = s->config.log_file != NULL ? fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : -1;
+  int status = app_run(&s->common, &s->config);
+  if (original >= 0) {
+    dup2(original, STDERR_FILENO);
+    close(original);
+    if (status != 0 && access(s->config.log_file, W_OK) == 0) {
+      lab_print(stderr, "vortex-lua: the member has failed: see %s", s->config.log_file);
+    }
+  }
+  return status;
+}
+
 int app_serve(int argc, char **argv)
 {
-  struct serve s = {.config = {.idle_ms = CLIENT_IDLE_MS, .lone_wait_ns = LONE_WAIT_NS}};
+  struct serve s = {.config = {.idle_ms = CLIENT_IDLE_MS, .lone_wait_ns = LONE_WAIT_NS, .tls = {.of_member = true}}};
+  signals_survive_hangup();
   enum options_result parsed = parse(&s, argc, argv);
   int status = parsed == OPTIONS_DONE ? 0 : 1;
   if (parsed == OPTIONS_RUN) {
     s.common.skips = &s.skips.skips;
-    status = app_run(&s.common, &s.config);
+    status = run(&s);
   }
   if (status != 0) {
     join_undo(&s.join, &s.config);

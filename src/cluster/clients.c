@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "cluster/address.h"
 #include "cluster/client_protocol.h"
+#include "cluster/dial.h"
 #include "cluster/listener.h"
 #include "cluster/rejected_connections.h"
 #include "json/iter.h"
@@ -32,8 +33,10 @@ struct client {
   unsigned unanswered[2];  /* unanswered requests: since on_timer() last counted, and from before */
   size_t unanswered_bytes; /* bytes of the unanswered requests, estimated */
   unsigned mistakes;
-  bool begun; /* the first byte of a line has arrived */
-  bool local; /* on this machine */
+  bool begun;         /* the first byte of a line has arrived */
+  bool local;         /* on this machine */
+  bool is_discarding; /* after a line that is too long */
+  char host[INET6_ADDRSTRLEN];
 };
 
 /* A request of an HTTP client that waits for its reply. */
@@ -68,6 +71,15 @@ static void watch(struct client *client)
   if (list_is_empty(&client->in_watched)) {
     list_add(client->clients->watched.next, &client->in_watched);
   }
+}
+
+/* Counts and logs a connection that this member ends. */
+static void count_rejection(struct clients *c, enum rejection kind, const char *host, const char *why)
+{
+  struct buf text = {0};
+  buf_printf(&text, "refused a connection of a client: %s (from %s)", why, host);
+  rejected_connections_add_line(&c->refusals, c->config.log, uv_now(c->config.hub->loop), kind, buf_slice(&text));
+  buf_free(&text);
 }
 
 /* ---- out ---- */
@@ -147,7 +159,7 @@ void clients_send(struct clients *c, struct slice dest, struct slice line)
     answer(c, number, line);
     return;
   }
-  if (client->stream.ended || client->stream.closing) {
+  if (client->stream.ended || client->stream.closing || client->is_discarding) {
     return;
   }
   struct slice answers = client_protocol_in_reply_to(line);
@@ -256,7 +268,7 @@ static bool begins_well(struct client *client, struct slice bytes)
   if (!client->begun || bytes.ptr[0] == '{') {
     return true;
   }
-  rejected_connections_add(&c->refusals, c->config.log, uv_now(c->config.hub->loop), "a client", "it does not begin with a JSON object");
+  count_rejection(c, REJECTED_PROTOCOL, client->host, "it does not begin with a JSON object");
   complain(client, slice_of("", 0),
            "a connection begins with a JSON object, as {\"body\":{\"type\":\"read\",\"msg_id\":1}}: here is no HTTP (--http), and no TLS "
            "without --tls-cert");
@@ -264,10 +276,36 @@ static bool begins_well(struct client *client, struct slice bytes)
   return false;
 }
 
+/* Closing at once would reset the connection, and a client that is still writing would never see the error. So only the sending side is
+ * closed, and input is discarded until the client closes, or patience_ms have passed. */
+static void refuse_long_line(struct client *client)
+{
+  struct clients *c = client->clients;
+  char text[100];
+  snprintf(text, sizeof text, "a line that is longer than the limit of %zu bytes (--max-line)", c->config.line_max_bytes);
+  complain(client, slice_of("", 0), text);
+  count_rejection(c, REJECTED_TOO_LARGE, client->host, text);
+  client->is_discarding = true;
+  client->active_ms = uv_now(c->config.hub->loop);
+  client->unanswered[0] = client->unanswered[1] = 0;
+  count_asked(client, 0);
+}
+
+static void client_drained(void *self)
+{
+  const struct client *client = self;
+  if (client->is_discarding) {
+    shutdown(client->stream.fd, SHUT_WR);
+  }
+}
+
 static size_t client_read(void *self, struct slice bytes)
 {
   struct client *client = self;
   struct clients *c = client->clients;
+  if (client->is_discarding) {
+    return bytes.len;
+  }
   size_t taken = client->begun ? 0 : json_lead(bytes);
   if (!client->begun && !begins_well(client, slice_of(bytes.ptr + taken, bytes.len - taken))) {
     return taken;
@@ -276,14 +314,20 @@ static size_t client_read(void *self, struct slice bytes)
     size_t from = taken + client->searched;
     const char *end = memchr(bytes.ptr + from, '\n', bytes.len - from);
     size_t len = end == NULL ? bytes.len - taken : (size_t)(end - bytes.ptr) - taken;
-    if (len > c->config.line_max_bytes || client->mistakes >= CLIENTS_MISTAKES_MAX) {
-      complain(client, slice_of("", 0), len > c->config.line_max_bytes ? "a line that is longer than the limit" : "too many mistakes");
+    if (len > c->config.line_max_bytes) {
+      refuse_long_line(client);
+      return bytes.len;
+    }
+    if (client->mistakes >= CLIENTS_MISTAKES_MAX) {
+      complain(client, slice_of("", 0), "too many mistakes");
+      count_rejection(c, REJECTED_PROTOCOL, client->host, "too many mistakes");
       stream_close(&client->stream);
       return taken;
     }
     if (end == NULL && len > CLIENTS_SHARE && is_crowded(c)) {
       client_protocol_error(buf_slice(&c->node), stream_out(&client->stream), ERROR_BUSY, slice_of("", 0),
                             "clients have too many unfinished lines here");
+      count_rejection(c, REJECTED_LIMIT, client->host, "clients have too many unfinished lines here");
       stream_close(&client->stream);
       return taken;
     }
@@ -305,10 +349,16 @@ static size_t client_read(void *self, struct slice bytes)
   return taken;
 }
 
-/* The client has closed its sending side and waits for its replies: `echo '{…}' | nc HOST PORT`. */
+/* The client has closed its sending side and waits for its replies: `echo '{…}' | nc HOST PORT`. That ends its last line, too. */
 static bool client_half_closed(void *self)
 {
   struct client *client = self;
+  struct buf *rest = &client->stream.in;
+  if (json_lead(buf_slice(rest)) < rest->len) {
+    buf_append(rest, "\n", 2); /* one more byte must be readable */
+    client_read(client, slice_of(rest->data, rest->len - 1));
+    buf_clear(rest);
+  }
   watch(client);
   return true;
 }
@@ -339,8 +389,10 @@ void clients_forget(struct clients *c, uint64_t ticket)
 
 static void client_ended(void *self, const char *why)
 {
-  (void)why;
   struct client *client = self;
+  if (client->stream.tls != NULL && tls_link_is_refused(client->stream.tls)) {
+    count_rejection(client->clients, REJECTED_TLS, client->host, why);
+  }
   stream_close(&client->stream);
 }
 
@@ -360,16 +412,16 @@ static void client_closed(void *self)
 static const struct stream_user client_user = {
     .read = client_read,
     .half_closed = client_half_closed,
+    .drained = client_drained,
     .ended = client_ended,
     .closed = client_closed,
 };
 
 /* Refuses a connection, with an error if there is no TLS: an error over TLS would need a handshake first. */
-static void reject_connection(struct clients *c, int fd, bool scarce)
+static void reject_connection(struct clients *c, int fd, const char *host, bool scarce)
 {
   struct buf text = {0};
-  rejected_connections_add(&c->refusals, c->config.log, uv_now(c->config.hub->loop), "a client",
-                           scarce ? "no descriptors are left for clients (LimitNOFILE)" : "there are too many");
+  count_rejection(c, REJECTED_LIMIT, host, scarce ? "no descriptors are left for clients (LimitNOFILE)" : "there are too many");
   client_protocol_error(buf_slice(&c->node), &text, ERROR_BUSY, slice_of("", 0), "this member has too many clients");
   ssize_t n = c->config.tls != NULL ? 0 : send(fd, text.data, text.len, MSG_DONTWAIT | MSG_NOSIGNAL);
   (void)n; /* if this fails, the client only sees the end of the connection */
@@ -385,6 +437,7 @@ static bool drop_oldest_silent(struct clients *c)
     if (!client->stream.closing) {
       client_protocol_error(buf_slice(&c->node), stream_out(&client->stream), ERROR_BUSY, slice_of("", 0),
                             "this member has too many clients, and this one has not spoken yet");
+      count_rejection(c, REJECTED_IDLE, client->host, "there are too many, and this one has not spoken yet");
       stream_close(&client->stream);
       return true;
     }
@@ -395,8 +448,10 @@ static bool drop_oldest_silent(struct clients *c)
 static void on_client(void *arg, int fd, const struct sockaddr *from, bool scarce)
 {
   struct clients *c = arg;
+  char host[INET6_ADDRSTRLEN];
+  dial_name_machine(from, host);
   if ((scarce || c->by_number.len >= CLIENTS_MAX) && !drop_oldest_silent(c)) {
-    reject_connection(c, fd, scarce);
+    reject_connection(c, fd, host, scarce);
     return;
   }
   fd = scarce ? listener_reuse_descriptor(fd) : fd;
@@ -404,6 +459,7 @@ static void on_client(void *arg, int fd, const struct sockaddr *from, bool scarc
   client->clients = c;
   client->number = ++c->numbers;
   client->active_ms = uv_now(c->config.hub->loop);
+  memcpy(client->host, host, sizeof host);
   client->local = address_is_loopback(from);
   if (stream_open(&client->stream, c->config.hub, fd, false, &client_user, client) != 0) {
     free(client);
@@ -444,16 +500,22 @@ static void look_at(struct client *client, uint64_t now)
     client->pending = stream_pending(s);
     client->active_ms = now;
   }
-  if (now >= client->active_ms + c->config.idle_ms) {
+  if (client->is_discarding && now >= client->active_ms + c->config.patience_ms) {
+    stream_close(s);
+  } else if (now >= client->active_ms + c->config.idle_ms) {
     why = "this connection has been idle for too long";
   } else if (now >= client->active_ms + c->config.patience_ms && s->tls != NULL && !tls_link_is_open(s->tls)) {
     why = "no handshake in time";
+    count_rejection(c, REJECTED_IDLE, client->host, why);
   } else if (stands_still(client, now)) {
     why = "much is kept here for this connection, and it stands still";
-    host_log_printf(c->config.log, LOG_WARN,
-                    stream_pending(s) > 0 ? "closed the connection of a client that does not read: %zu KiB wait for it"
-                                          : "closed the connection of a client that does not end its line: %zu KiB of it are here",
-                    s->held >> 10);
+    struct buf text = {0};
+    buf_printf(&text,
+               stream_pending(s) > 0 ? "closed the connection of a client that does not read: %zu KiB wait for it (from %s)"
+                                     : "closed the connection of a client that does not end its line: %zu KiB of it are here (from %s)",
+               s->held >> 10, client->host);
+    rejected_connections_add_line(&c->refusals, c->config.log, now, REJECTED_IDLE, buf_slice(&text));
+    buf_free(&text);
   }
   if (why != NULL) {
     client_protocol_error(buf_slice(&c->node), stream_out(s), ERROR_TIMEOUT, slice_of("", 0), why);
@@ -530,6 +592,11 @@ void clients_describe(const struct clients *c, struct slice name, struct buf *ou
 size_t clients_count(const struct clients *c)
 {
   return c->by_number.len;
+}
+
+void clients_write_rejections(const struct clients *c, struct buf *out)
+{
+  rejected_connections_write(&c->refusals, "client", out);
 }
 
 void clients_stop(struct clients *c)

@@ -77,6 +77,9 @@ void clients_turn(struct clients *c);
 
 size_t clients_count(const struct clients *c);
 
+/* Adds the counts of refused connections to a JSON object (cluster/rejected_connections.h). */
+void clients_write_rejections(const struct clients *c, struct buf *out);
+
 /* Accepts no more connections and requests; queued replies are still sent. */
 void clients_stop(struct clients *c);
 

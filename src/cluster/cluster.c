@@ -12,17 +12,23 @@
 #include "cluster/http.h"
 #include "cluster/listener.h"
 #include "cluster/peers.h"
+#include "cluster/readiness.h"
 #include "cluster/services.h"
+#include "cluster/tls_relay.h"
+#include "cluster/upkeep.h"
 #include "host/child_process.h"
 #include "host/durable_disk.h"
+#include "host/private_folder.h"
 #include "host/transport.h"
 #include "json/envelope.h"
 #include "json/iter.h"
 #include "json/write.h"
 
-/* File descriptors that clients leave to the log, the members and the script. */
-#define RESERVED_FDS 128
-#define PEERS_FDS    32 /* file descriptors that members leave to the log */
+/* File descriptors. Under a low limit, the reserves shrink with it. */
+#define RESERVED_FDS 128  /* that clients leave to the log, the members and the script; members leave a quarter of them */
+#define FEW_FDS      1024 /* a lower limit is warned of */
+
+#define ERRORS_MAX 64 /* above the number of errors (base/error.h) */
 
 #define HELD_MAX (1u << 30) /* bytes kept for all connections (clients_config.held_max) */
 
@@ -30,6 +36,19 @@
 
 #define HANDOVER_MS 3000 /* for the node to transfer its leadership after SIGTERM */
 #define LEAVE_MS    5000 /* for clients to read their last replies, once the node has stopped */
+
+/* The port for HTTP, or for HTTPS. */
+struct http_port {
+  const struct address *address; /* NULL = none */
+  int fd;                        /* -1 = none, or the server has taken it */
+  struct http *server;           /* NULL = not started */
+};
+
+enum {
+  PORT_HTTP,
+  PORT_HTTPS,
+  HTTP_PORTS,
+};
 
 struct cluster {
   struct host *host;
@@ -42,13 +61,17 @@ struct cluster {
   struct stream_hub hub;
   struct peers *peers;     /* NULL before the start */
   struct clients *clients; /* NULL until the member serves */
-  struct http *http;       /* NULL = no HTTP */
-  struct address listens;  /* for members */
-  uv_timer_t lone_timer;   /* delays the service of a lone founder */
+  struct http_port http[HTTP_PORTS];
+  struct child_process *backup_child; /* NULL before the first backup */
+  struct upkeep upkeep;
+  struct readiness readiness;
+  struct histogram proposals;            /* times of the applied ones */
+  uint64_t failed_proposals[ERRORS_MAX]; /* by negated error */
+  struct address listens;                /* for members */
+  uv_timer_t lone_timer;                 /* delays the service of a lone founder */
   int peer_fd;
   int client_fd; /* -1 = no client port */
-  int http_fd;
-  unsigned http_max;   /* connections */
+  unsigned fd_limit;
   uv_idle_t idle;      /* active while `loopback` has lines */
   struct buf loopback; /* lines from this node to itself, for the next loop iteration */
   struct buf names;
@@ -349,6 +372,11 @@ static void on_refused(void *arg)
   }
 }
 
+struct identity *cluster_identity(struct cluster *c)
+{
+  return &c->identity;
+}
+
 bool cluster_has_met(const struct cluster *c, const char *id)
 {
   return dict_get(&c->identity.known_peers, slice_of(id, strlen(id))) != NULL;
@@ -379,6 +407,46 @@ void cluster_describe(const struct cluster *c, struct buf *out)
   buf_append_char(out, '}');
 }
 
+/* ---- metrics ---- */
+
+static void transport_proposal_ended(void *self, int error, uint64_t took_ns)
+{
+  struct cluster *c = self;
+  if (error == 0) {
+    histogram_add(&c->proposals, took_ns);
+  } else if (error < 0 && -error < ERRORS_MAX) {
+    c->failed_proposals[-error]++;
+  }
+}
+
+void cluster_measure(const struct cluster *c, struct buf *out)
+{
+  buf_append_str(out, "{\"syncs\":");
+  histogram_write(durable_disk_syncs(c->disk), out);
+  json_add_key(out, "proposals");
+  histogram_write(&c->proposals, out);
+  buf_append_str(out, ",\"failed_proposals\":{");
+  for (int i = 1; i < ERRORS_MAX; i++) {
+    if (c->failed_proposals[i] > 0) {
+      json_add_integer(out, error_name(-i), c->failed_proposals[i]);
+    }
+  }
+  buf_append_str(out, "},\"rejected\":{");
+  peers_write_rejections(c->peers, out);
+  if (c->clients != NULL) {
+    clients_write_rejections(c->clients, out);
+  }
+  for (size_t i = 0; i < HTTP_PORTS; i++) {
+    if (c->http[i].server != NULL) {
+      http_write_rejections(c->http[i].server, out);
+    }
+  }
+  buf_append_char(out, '}');
+  json_add_integer(out, "log_lost", host_log(c->host)->queue->lost);
+  upkeep_write(&c->upkeep, out);
+  buf_append_char(out, '}');
+}
+
 /* ---- the end ---- */
 
 void cluster_leave(struct cluster *c)
@@ -402,6 +470,7 @@ static bool transport_begin_shutdown(void *self)
   }
   buf_printf(loopback_queue(c), "{\"src\":\"%s\",\"dest\":\"%s\",\"body\":{\"type\":\"vortex.leave\"}}\n", c->config->node,
              c->config->node);
+  readiness_stop(&c->readiness);
   uv_timer_start(&c->handover_timer, on_parting, HANDOVER_MS, 0);
   return true;
 }
@@ -411,29 +480,64 @@ static void on_work(void *host)
   host_work(host);
 }
 
-/* If HTTP cannot start, the member runs without it, and the log has the reason. */
-static void start_http(struct cluster *c)
+bool cluster_run_backup(struct cluster *c, node_child_fn make, node_child_done_fn made, void *arg)
 {
-  c->http = http_new(
+  size_t bytes = 0; /* for the child's time limit */
+  uv_resident_set_memory(&bytes);
+  if (c->backup_child == NULL) {
+    c->backup_child = child_process_new(host_loop(c->host), on_work, c->host);
+  }
+  return c->backup_child != NULL && child_process_run(c->backup_child, bytes + CHILD_PROCESS_MIN_BYTES, make, made, arg);
+}
+
+static unsigned reserved_fds(const struct cluster *c)
+{
+  return c->fd_limit / 2 < RESERVED_FDS ? c->fd_limit / 2 : RESERVED_FDS;
+}
+
+/* Each HTTP port gets up to an eighth of the descriptors. `each`: those of one connection. */
+static unsigned http_fds(const struct cluster *c, const struct http_port *port, unsigned each)
+{
+  return port->address == NULL ? 0 : c->fd_limit / 8 < HTTP_CONNECTIONS_MAX * each ? c->fd_limit / 8 : HTTP_CONNECTIONS_MAX * each;
+}
+
+/* If HTTP cannot start, the member runs without it, and the log has the reason. */
+static void start_http(struct cluster *c, struct http_port *port, struct tls *tls)
+{
+  unsigned each = tls != NULL ? TLS_RELAY_FDS : 1;
+  if (port->fd < 0) {
+    return;
+  }
+  port->server = http_new(
       &(struct http_config){
           .loop = host_loop(c->host),
           .log = host_log(c->host),
           .clients = c->clients,
-          .address = c->config->http,
+          .hub = &c->hub,
+          .tls = tls,
+          .address = port->address,
           .name = c->config->http_name,
           .body_max_bytes = host_line_max_bytes(c->host),
-          .connections_max = c->http_max,
+          .connections_max = http_fds(c, port, each) / each,
+          .reserved = reserved_fds(c) / 2,
           .idle_ms = c->config->idle_ms < HTTP_IDLE_MS ? c->config->idle_ms : HTTP_IDLE_MS,
           .work = on_work,
           .work_arg = c->host,
       },
-      c->http_fd);
+      port->fd);
+  port->fd = -1;
 }
 
 /* Accepts clients. Until then, they wait in the queues of the listening sockets. */
 static void serve(struct cluster *c)
 {
   const struct cluster_config *config = c->config;
+  unsigned reserved = reserved_fds(c) + http_fds(c, &c->http[PORT_HTTP], 1) + http_fds(c, &c->http[PORT_HTTPS], TLS_RELAY_FDS);
+  if (c->fd_limit < FEW_FDS) {
+    host_log_printf(host_log(c->host), LOG_WARN,
+                    "the limit of %u descriptors leaves room for fewer than %u clients: raise ulimit -n (LimitNOFILE)", c->fd_limit,
+                    c->fd_limit - reserved);
+  }
   c->clients = clients_new(
       &(struct clients_config){
           .hub = &c->hub,
@@ -443,15 +547,16 @@ static void serve(struct cluster *c)
           .held_max = HELD_MAX,
           .idle_ms = config->idle_ms,
           .tls = c->tls,
-          .reserved = RESERVED_FDS + (c->http_fd >= 0 ? c->http_max : 0),
+          .reserved = reserved,
           .line = on_client_line,
           .later = on_later_line,
           .arg = c,
       },
       c->client_fd);
-  if (c->http_fd >= 0) {
-    start_http(c);
-  }
+  start_http(c, &c->http[PORT_HTTP], NULL);
+  start_http(c, &c->http[PORT_HTTPS], c->tls);
+  c->readiness = (struct readiness){.log = host_log(c->host), .clients = c->clients, .peers = c->peers};
+  readiness_start(&c->readiness, host_loop(c->host));
 }
 
 static void on_still_alone(uv_timer_t *timer)
@@ -475,7 +580,7 @@ static void transport_start(void *self)
           .line_max_bytes = host_line_max_bytes(c->host) + WRAP_MAX,
           .tls = c->tls,
           .local_only = c->tls == NULL && !config->insecure,
-          .reserved = PEERS_FDS,
+          .reserved = reserved_fds(c) / 4,
           .random = draw,
           .members = on_members,
           .stranger = on_stranger,
@@ -532,9 +637,15 @@ static void transport_close_handles(void *self)
   if (c->peers != NULL) {
     peers_close(c->peers);
   }
-  if (c->http != NULL) {
-    http_close(c->http);
+  if (c->backup_child != NULL) {
+    child_process_close(c->backup_child);
   }
+  for (size_t i = 0; i < HTTP_PORTS; i++) {
+    if (c->http[i].server != NULL) {
+      http_close(c->http[i].server);
+    }
+  }
+  upkeep_close(&c->upkeep);
   if (c->clients != NULL) {
     clients_close(c->clients);
   }
@@ -551,10 +662,15 @@ static void transport_free(void *self)
   } else if (c->peer_fd >= 0) {
     close(c->peer_fd);
   }
-  if (c->http != NULL) {
-    http_free(c->http);
-  } else if (c->http_fd >= 0 && c->clients == NULL) { /* http_new() has not taken it */
-    close(c->http_fd);
+  for (size_t i = 0; i < HTTP_PORTS; i++) {
+    if (c->http[i].server != NULL) {
+      http_free(c->http[i].server);
+    } else if (c->http[i].fd >= 0) {
+      close(c->http[i].fd);
+    }
+  }
+  if (c->backup_child != NULL) {
+    child_process_free(c->backup_child);
   }
   if (c->clients != NULL) {
     clients_free(c->clients);
@@ -598,8 +714,7 @@ static bool is_safe(const struct cluster *c, const struct address *a, const char
   host_log_printf(host_log(c->host), LOG_ERROR,
                   "%s at %s:%s: without TLS, only loopback addresses are accepted. %s, or --insecure if the network can be trusted", whom,
                   a->host, a->port,
-                  a == c->config->http ? "HTTP has none: listen at 127.0.0.1, behind a proxy on this machine that has it"
-                                       : "Give --tls-cert, --tls-key and --tls-ca");
+                  a == c->config->http ? "HTTP has none: listen at 127.0.0.1, or use --https" : "Give --tls-cert, --tls-key and --tls-ca");
   return false;
 }
 
@@ -696,6 +811,44 @@ static const struct address *own_address(const struct cluster *c)
   return is_gone ? &given->address : saved;
 }
 
+/* With --insecure beside TLS, people may take all ports for protected, or none. */
+static void tell_access(const struct cluster *c, const struct address *a, const char *whom)
+{
+  if (c->config->insecure && c->tls != NULL) {
+    bool is_plain = a == c->config->http;
+    bool is_open = is_plain && !address_is_local(a);
+    host_log_printf(host_log(c->host), is_open ? LOG_WARN : LOG_INFO, "--insecure: the port for %s at %s:%s %s", whom, a->host, a->port,
+                    is_open    ? "is open to the network without TLS: anybody can ask the script there"
+                    : is_plain ? "is open to this machine without TLS"
+                               : "still needs TLS");
+  }
+}
+
+/* 0, or -1 after logging the reason. */
+static int open_ports(struct cluster *c)
+{
+  const struct {
+    const struct address *address;
+    const char *whom;
+    int *fd;
+  } ports[] = {
+      {&c->listens, "members", &c->peer_fd},
+      {c->config->clients, "clients", &c->client_fd},
+      {c->config->http, "HTTP", &c->http[PORT_HTTP].fd},
+      {c->config->https, "HTTPS", &c->http[PORT_HTTPS].fd},
+  };
+  for (size_t i = 0; i < sizeof ports / sizeof *ports; i++) {
+    if (ports[i].address == NULL) {
+      continue;
+    }
+    if ((*ports[i].fd = open_listener(c->host, ports[i].address, ports[i].whom)) < 0) {
+      return -1;
+    }
+    tell_access(c, ports[i].address, ports[i].whom);
+  }
+  return 0;
+}
+
 int cluster_open(struct host *h, const struct cluster_config *config, struct transport *transport)
 {
   struct cluster *c = memory_must(calloc(1, sizeof *c));
@@ -703,9 +856,11 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
   c->host = h;
   c->config = config;
   c->hub.loop = host_loop(h);
-  c->peer_fd = c->client_fd = c->http_fd = -1;
-  c->http_max = listener_raise_limit() / 8;
-  c->http_max = c->http_max > HTTP_CONNECTIONS_MAX ? HTTP_CONNECTIONS_MAX : c->http_max;
+  c->peer_fd = c->client_fd = -1;
+  c->http[PORT_HTTP] = (struct http_port){.address = config->http, .fd = -1};
+  c->http[PORT_HTTPS] = (struct http_port){.address = config->https, .fd = -1};
+  c->identity.dir = c->identity.lock = -1;
+  c->fd_limit = listener_raise_limit();
   uv_idle_init(host_loop(h), &c->idle);
   uv_timer_init(host_loop(h), &c->handover_timer);
   uv_timer_init(host_loop(h), &c->lone_timer);
@@ -714,6 +869,7 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
       .self = c,
       .start = transport_start,
       .send = transport_send,
+      .proposal_ended = transport_proposal_ended,
       .before_wait = transport_before_wait,
       .begin_shutdown = transport_begin_shutdown,
       .output_drained = transport_output_drained,
@@ -721,6 +877,14 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
       .close_handles = transport_close_handles,
       .free = transport_free,
   };
+  if (!private_folder_make(config->folder)) { /* first: the log file may be in it */
+    host_log_printf(host_log(h), LOG_ERROR, "%s: %s", config->folder, strerror(errno));
+    return -1;
+  }
+  if (config->log_file != NULL && !host_open_log(h, config->log_file)) {
+    host_log_printf(host_log(h), LOG_ERROR, "--log-file: %s: %s", config->log_file, strerror(errno));
+    return -1;
+  }
   int opened = identity_open(&c->identity, config->folder, config->node, config->cluster, host_random(h), &why);
   set_must_stay(c);
   if (opened != 0) {
@@ -735,12 +899,7 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
   transport->disk = durable_disk_ops(c->disk);
   transport->child = c->child = child_process_new(host_loop(h), on_work, h);
   c->listens = config->listen != NULL ? *config->listen : *own_address(c);
-  c->peer_fd = is_safe(c, &c->listens, "members", c->tls != NULL) ? open_listener(h, &c->listens, "members") : -1;
-  if (c->peer_fd >= 0 && config->clients != NULL) {
-    c->client_fd = open_listener(h, config->clients, "clients");
-  }
-  if (c->peer_fd >= 0 && config->http != NULL) {
-    c->http_fd = open_listener(h, config->http, "HTTP");
-  }
-  return c->peer_fd < 0 || (config->clients != NULL && c->client_fd < 0) || (config->http != NULL && c->http_fd < 0) ? -1 : 0;
+  c->upkeep = (struct upkeep){.host = h, .config = config, .tls = c->tls, .dir = c->identity.dir};
+  upkeep_start(&c->upkeep);
+  return is_safe(c, &c->listens, "members", c->tls != NULL) ? open_ports(c) : -1;
 }

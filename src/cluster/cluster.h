@@ -12,11 +12,13 @@
 
 #include "cluster/membership.h"
 #include "cluster/tls.h"
+#include "node/env.h"
 
 #define CLUSTER_SEGMENT_BYTES (64u << 20) /* size of a segment of the log */
 
 struct cluster;
 struct host;
+struct identity;
 struct transport;
 
 struct cluster_config {
@@ -28,6 +30,8 @@ struct cluster_config {
   const struct address *listen;  /* where to listen for members; NULL = at this node's address in the member list */
   const struct address *clients; /* where to listen for clients; NULL = no client port */
   const struct address *http;    /* where to listen for HTTP; NULL = no HTTP port */
+  const struct address *https;   /* the same with TLS */
+  const char *log_file;          /* NULL = stderr */
   struct tls_files tls;          /* for members and clients; without TLS, only loopback addresses are accepted */
   bool insecure;                 /* accept other addresses without TLS */
   uint64_t idle_ms;              /* idle time after which a client's connection is closed */
@@ -56,6 +60,17 @@ bool cluster_set_members(struct cluster *c, uint64_t version, struct slice json)
  * "segment_in_hand"}. "refused" counts rejected connections on the members' port; "segment_in_hand" tells whether the next log segment is
  * preallocated. */
 void cluster_describe(const struct cluster *c, struct buf *out);
+
+/* Appends a JSON object for metrics: {"syncs","proposals"
+ * (host/histogram.h),"failed_proposals":{ERROR:COUNT},"rejected":{PORT:{KIND:COUNT}}, "log_lost"}, and the fields of upkeep_write(). */
+void cluster_measure(const struct cluster *c, struct buf *out);
+
+/* run_in_child() of node/env.h for a backup, however small. It has a child of its own, so that no snapshot has to be encoded on the loop.
+ */
+bool cluster_run_backup(struct cluster *c, node_child_fn make, node_child_done_fn made, void *arg);
+
+/* The identity of this member, with its data folder. Borrowed. */
+struct identity *cluster_identity(struct cluster *c);
 
 /* Whether a member of this id has ever been connected to this one. */
 bool cluster_has_met(const struct cluster *c, const char *id);

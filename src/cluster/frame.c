@@ -25,7 +25,7 @@ enum frame_result frame_next(struct slice *bytes, size_t max, struct slice *line
   }
   uint32_t len = bytes_get32(bytes->ptr);
   if (len == 0 || len > max) {
-    *why = len == 0 ? "an empty frame" : "a frame that is longer than the limit";
+    *why = len == 0 ? "an empty frame" : "a frame that is longer than the limit: give all members the same --max-line";
     return FRAME_BAD;
   }
   if (bytes->len - FRAME_HEADER_BYTES < len) {

@@ -1,7 +1,9 @@
 /* An HTTP request becomes a request in the cluster (clients_request()), and its connection is suspended until the reply arrives. The
- * library is loaded with dlopen(), so that only members with --http need it installed. */
+ * library is loaded with dlopen(), so that only members with --http need it installed. Connections are accepted here, and handed to it: at
+ * its own limit it would leave them waiting without a word. */
 #include "cluster/http.h"
 
+#include <arpa/inet.h>
 #include <dlfcn.h>
 #include <inttypes.h>
 #include <microhttpd.h>
@@ -12,6 +14,10 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "cluster/client_protocol.h"
+#include "cluster/dial.h"
+#include "cluster/listener.h"
+#include "cluster/rejected_connections.h"
+#include "cluster/tls_relay.h"
 #include "json/iter.h"
 #include "json/line.h"
 #include "json/write.h"
@@ -20,6 +26,8 @@
 #define FUNCTIONS(X)                                                                                                                       \
   X(MHD_start_daemon)                                                                                                                      \
   X(MHD_stop_daemon)                                                                                                                       \
+  X(MHD_add_connection)                                                                                                                    \
+  X(MHD_get_connection_values)                                                                                                             \
   X(MHD_run)                                                                                                                               \
   X(MHD_get_timeout)                                                                                                                       \
   X(MHD_get_daemon_info)                                                                                                                   \
@@ -40,10 +48,15 @@ struct library {
 #undef X
 };
 
-/* An HTTP connection. */
+/* Freed when both the library and the relay have closed it. */
 struct http_connection {
+  struct http *http;
+  struct list in_all;
   struct list in_idle;
-  int fd;
+  int fd;               /* the library's; -1 = closed */
+  uint64_t deadline_ms; /* for the first request's header, or for the relay's last bytes; 0 = none */
+  struct tls_relay relay;
+  char host[INET6_ADDRSTRLEN];
 };
 
 struct http {
@@ -54,12 +67,16 @@ struct http {
   uv_poll_t poll;
   uv_timer_t timer;
   uv_idle_t idle;               /* active when a reply has arrived, to send it in the next iteration */
-  uv_timer_t late;              /* finds requests without a reply; active while there are unanswered ones */
+  uv_timer_t late;              /* finds requests without a reply, and connections past their deadline */
   struct list waiting;          /* requests in the cluster; their connections are suspended */
   size_t held;                  /* bytes of all request bodies in memory */
   struct list idle_connections; /* connections without a complete request, the longest silent one first */
   unsigned connection_count;    /* number of all connections */
-  bool has_closed;              /* a connection has closed since the last MHD_run() */
+  struct list connections;
+  struct http_connection *arriving; /* until the library has taken it */
+  struct listener listener;
+  struct rejected_connections refusals;
+  char machine[ADDRESS_HOST_MAX + 1]; /* this machine's host name */
   struct buf scratch;
 };
 
@@ -68,12 +85,13 @@ static const struct page {
   const char *path;
   const char *request;
   const char *text;
+  bool is_probe; /* needs no certificate */
 } pages[] = {
-    {"/status", "{\"type\":\"vortex.cluster.status\"}", NULL},
-    {"/health", "{\"type\":\"vortex.cluster.health\"}", NULL},
-    {"/readyz", "{\"type\":\"vortex.cluster.health\"}", NULL},
-    {"/livez", NULL, NULL}, /* without the node: its script may wait for a majority in on_init */
-    {"/metrics", "{\"type\":\"vortex.cluster.metrics\"}", "text"},
+    {"/status", "{\"type\":\"vortex.cluster.status\"}", NULL, false},
+    {"/health", "{\"type\":\"vortex.cluster.health\"}", NULL, true},
+    {"/readyz", "{\"type\":\"vortex.cluster.health\"}", NULL, true},
+    {"/livez", NULL, NULL, true}, /* without the node: its script may wait for a majority in on_init */
+    {"/metrics", "{\"type\":\"vortex.cluster.metrics\"}", "text", false},
 };
 
 /* An HTTP request, freed in on_completed(). */
@@ -113,27 +131,53 @@ static unsigned status_of(int64_t code)
   return 500;
 }
 
-static enum MHD_Result answer(struct http *h, struct MHD_Connection *connection, unsigned status, struct slice body, const char *type)
+static enum MHD_Result answer(struct http *h, struct MHD_Connection *connection, unsigned status, struct slice body, const char *type,
+                              const char *allow)
 {
   struct MHD_Response *r = h->lib.MHD_create_response_from_buffer(body.len, (void *)body.ptr, MHD_RESPMEM_MUST_COPY);
   h->lib.MHD_add_response_header(r, "Content-Type", type);
   h->lib.MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
   h->lib.MHD_add_response_header(r, "Cache-Control", "no-store");
+  if (allow != NULL) {
+    h->lib.MHD_add_response_header(r, "Allow", allow);
+  }
   enum MHD_Result result = h->lib.MHD_queue_response(connection, status, r);
   h->lib.MHD_destroy_response(r);
   return result;
 }
 
-/* Responds with an error of the server itself: busy, or an invalid request. */
+/* An error of the server itself: busy, or an invalid request. */
+static void write_error(struct buf *body, unsigned status, const char *text)
+{
+  buf_printf(body, "{\"type\":\"error\",\"code\":%d,\"text\":", status == 503 || status == 408 ? 11 : 12);
+  json_write_string_lossy(body, slice_of(text, strlen(text)));
+  buf_append_str(body, "}\n");
+}
+
+static const char post_expected[] = "POST expected";
+
 static enum MHD_Result refuse(struct http *h, struct MHD_Connection *connection, unsigned status, const char *text)
 {
   struct buf body = {0};
-  buf_printf(&body, "{\"type\":\"error\",\"code\":%d,\"text\":", status == 503 ? 11 : 12);
-  json_write_string_lossy(&body, slice_of(text, strlen(text)));
-  buf_append_str(&body, "}\n");
-  enum MHD_Result result = answer(h, connection, status, buf_slice(&body), "application/json");
+  const char *allow = status != 405 ? NULL : text == post_expected ? "POST" : "GET, HEAD"; /* RFC 9110, section 15.5.6 */
+  write_error(&body, status, text);
+  enum MHD_Result result = answer(h, connection, status, buf_slice(&body), "application/json", allow);
   buf_free(&body);
   return result;
+}
+
+/* Sends 408 or 503 on a connection that is about to be closed. The library responds only to requests. */
+static void say_farewell(int fd, unsigned status, const char *text)
+{
+  struct buf body = {0};
+  struct buf all = {0};
+  write_error(&body, status, text);
+  buf_printf(&all, "HTTP/1.1 %u %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%.*s", status,
+             status == 408 ? "Request Timeout" : "Service Unavailable", body.len, (int)body.len, body.data);
+  send(fd, all.data, all.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+  shutdown(fd, SHUT_RDWR); /* the library notices that, and closes its descriptor */
+  buf_free(&body);
+  buf_free(&all);
 }
 
 /* Removes a request from the waiting ones and resumes its connection. */
@@ -174,22 +218,6 @@ static void on_reply(void *arg, struct slice body)
   uv_idle_start(&e->http->idle, on_idle);
 }
 
-/* Answers requests that have waited too long. The library applies no time-out to suspended connections, so they would stay for ever. */
-static void on_late(uv_timer_t *timer)
-{
-  struct http *h = timer->data;
-  uint64_t now = uv_now(timer->loop);
-  list_each (struct exchange, e, &h->waiting, in_waiting) {
-    if (now >= e->asked_ms + h->config.idle_ms) {
-      clients_forget(h->config.clients, e->ticket);
-      on_reply(e, SLICE("{\"type\":\"error\",\"code\":0,\"text\":\"no reply in time\"}"));
-    }
-  }
-  if (list_is_empty(&h->waiting)) {
-    uv_timer_stop(timer);
-  }
-}
-
 /* ---- connections ---- */
 
 static struct http_connection *connection_of(const struct http *h, struct MHD_Connection *connection)
@@ -205,29 +233,126 @@ static void mark_idle(struct http *h, struct MHD_Connection *connection)
   list_add(&h->idle_connections, &p->in_idle);
 }
 
-/* Keeps the list of connections, and closes the one that has been idle for longest if few free places are left. At its limit the library
- * accepts no connection at all, so a few clients that never complete a request could keep all others out. After shutdown(), the library
- * closes the connection by itself. */
+static void count_rejection(const struct http_connection *p, enum rejection kind, const char *why)
+{
+  struct http *h = p->http;
+  struct buf text = {0};
+  buf_printf(&text, "refused an %s client: %s (from %s)", h->config.tls != NULL ? "HTTPS" : "HTTP", why, p->host);
+  rejected_connections_add_line(&h->refusals, h->config.log, uv_now(h->config.loop), kind, buf_slice(&text));
+  buf_free(&text);
+}
+
+static void on_tls_refused(void *arg, const char *why)
+{
+  count_rejection(arg, REJECTED_TLS, why);
+}
+
+static void free_if_closed(void *arg)
+{
+  struct http_connection *p = arg;
+  if (p->fd < 0 && p->relay.open == 0) {
+    list_remove(&p->in_all);
+    list_remove(&p->in_idle);
+    p->http->connection_count--;
+    free(p);
+  }
+}
+
+static void close_idle(struct http_connection *p, const char *why)
+{
+  count_rejection(p, REJECTED_IDLE, why);
+  list_remove(&p->in_idle);
+  p->deadline_ms = 0;
+  if (p->fd >= 0) {
+    say_farewell(p->fd, 408, why);
+  }
+  if (p->relay.open > 0) {
+    tls_relay_close(&p->relay);
+  }
+}
+
+static void release(struct http_connection *p)
+{
+  p->fd = -1;
+  p->deadline_ms = uv_now(p->http->config.loop) + p->http->body_ms;
+  free_if_closed(p);
+}
+
 static void on_connection(void *arg, struct MHD_Connection *connection, void **context, enum MHD_ConnectionNotificationCode code)
 {
   struct http *h = arg;
-  struct http_connection *p = *context;
+  (void)connection;
   if (code == MHD_CONNECTION_NOTIFY_CLOSED) {
-    list_remove(&p->in_idle);
+    release(*context);
+  } else {
+    *context = h->arriving;
+    h->arriving = NULL;
+  }
+}
+
+/* The library applies no time-out to suspended connections, and none to a header that trickles in. */
+static void on_late(uv_timer_t *timer)
+{
+  struct http *h = timer->data;
+  uint64_t now = uv_now(timer->loop);
+  list_each (struct exchange, e, &h->waiting, in_waiting) {
+    if (now >= e->asked_ms + h->config.idle_ms) {
+      clients_forget(h->config.clients, e->ticket);
+      on_reply(e, SLICE("{\"type\":\"error\",\"code\":0,\"text\":\"no reply in time\"}"));
+    }
+  }
+  list_each (struct http_connection, p, &h->connections, in_all) {
+    if (p->deadline_ms != 0 && now >= p->deadline_ms) {
+      close_idle(p, p->fd >= 0 ? "no request in time" : "it does not read its response");
+    }
+  }
+}
+
+static void run(struct http *h);
+
+/* When few places are left, the connection that has been idle for longest makes room: a few clients that never complete a request could
+ * keep all others out. */
+static void on_accepted(void *arg, int fd, const struct sockaddr *from, bool scarce)
+{
+  struct http *h = arg;
+  unsigned max = h->config.connections_max;
+  struct http_connection *oldest = list_first(struct http_connection, &h->idle_connections, in_idle);
+  struct http_connection *p = memory_must(malloc(sizeof *p));
+  *p = (struct http_connection){.http = h, .relay = {.refused = on_tls_refused, .closed = free_if_closed, .arg = p}};
+  dial_name_machine(from, p->host);
+  if (oldest != NULL && (scarce || h->connection_count >= max - max / 8)) {
+    close_idle(oldest, "there are too many connections, and this one is idle");
+  } else if (scarce || h->connection_count >= max) {
+    const char *why = scarce || max < HTTP_CONNECTIONS_MAX ? "there are too many connections for this member's descriptors (LimitNOFILE)"
+                                                           : "there are too many connections";
+    count_rejection(p, REJECTED_LIMIT, why);
+    if (h->config.tls == NULL) {
+      say_farewell(fd, 503, why);
+    }
+    close(fd);
     free(p);
-    h->connection_count--;
-    h->has_closed = true;
     return;
   }
-  *context = p = memory_must(calloc(1, sizeof *p));
-  p->fd = h->lib.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-  list_add(&h->idle_connections, &p->in_idle);
   h->connection_count++;
-  struct http_connection *oldest = list_first(struct http_connection, &h->idle_connections, in_idle);
-  if (oldest != p && h->connection_count > h->config.connections_max - h->config.connections_max / 8) {
-    list_remove(&oldest->in_idle);
-    shutdown(oldest->fd, SHUT_RDWR);
+  list_add(&h->connections, &p->in_all);
+  list_add(&h->idle_connections, &p->in_idle);
+  p->deadline_ms = uv_now(h->config.loop) + h->body_ms;
+  p->fd = h->config.tls != NULL ? tls_relay_open(&p->relay, h->config.hub, h->config.tls, fd) : fd;
+  h->arriving = p;
+  if (p->fd >= 0) { /* the library takes the descriptor in any case; some versions add the connection only in their next run */
+    h->lib.MHD_add_connection(h->daemon, p->fd, from,
+                              from->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
+    run(h);
   }
+  if (h->arriving != NULL) {
+    release(h->arriving);
+    h->arriving = NULL;
+  }
+}
+
+void http_write_rejections(const struct http *h, struct buf *out)
+{
+  rejected_connections_write(&h->refusals, h->config.tls != NULL ? "https" : "http", out);
 }
 
 /* ---- requests ---- */
@@ -245,52 +370,81 @@ static void set_patience(struct exchange *e, uint64_t ms)
   e->http->lib.MHD_set_connection_option(e->connection, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)((ms + 999) / 1000));
 }
 
-/* The host in a Host header, without port and brackets. */
-static struct slice host_of(const char *text)
+/* A host name without the dot of the root. */
+static struct slice without_root(const char *name, size_t len)
 {
-  const char *colon = strrchr(text, ':');
-  const char *bracket = strrchr(text, ']');
-  size_t len = colon != NULL && (bracket == NULL || colon > bracket) ? (size_t)(colon - text) : strlen(text);
-  if (len >= 2 && text[0] == '[' && text[len - 1] == ']') {
-    return slice_of(text + 1, len - 2);
-  }
-  return slice_of(text, len);
+  return slice_of(name, len - (len > 1 && name[len - 1] == '.'));
 }
 
-static bool names_us(const struct http *h, const char *host)
+/* Whether "host[:port]" may mean this server. DNS rebinding needs a name, so every address does: behind NAT, a server does not know its
+ * own. Names have no case (RFC 9110, section 4.2.3). */
+static bool names_us(const struct http *h, const char *authority)
 {
-  struct slice name = host_of(host);
-  const char *own[] = {h->config.address->host, h->config.name, "localhost", "127.0.0.1", "::1"};
+  bool is_v6 = authority[0] == '[';
+  struct slice name = without_root(authority + is_v6, strcspn(authority + is_v6, is_v6 ? "]%" : ":/"));
+  char text[INET6_ADDRSTRLEN + 1];
+  struct in6_addr address;
+  snprintf(text, sizeof text, "%.*s", (int)name.len, name.ptr);
+  bool found = name.len == 0 || inet_pton(is_v6 ? AF_INET6 : AF_INET, text, &address) == 1;
+  const char *own[] = {h->config.address->host, h->config.name != NULL ? h->config.name : "", h->machine, "localhost"};
   for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
-    if (own[i] != NULL && own[i][0] != '\0' && slice_equal(name, slice_of(own[i], strlen(own[i])))) {
-      return true;
-    }
+    found = found || (without_root(own[i], strlen(own[i])).len == name.len && strncasecmp(own[i], name.ptr, name.len) == 0);
   }
-  return false;
+  return found;
+}
+
+static enum MHD_Result count_host(void *count, enum MHD_ValueKind kind, const char *key, const char *value)
+{
+  (void)kind;
+  (void)value;
+  *(unsigned *)count += strcasecmp(key, "Host") == 0;
+  return MHD_YES;
+}
+
+/* NULL, or why the request is not for this server; then *status is set. Reduces a target in absolute form to its path (RFC 9112, sections
+ * 3.2 and 3.2.2). Over TLS, the client has checked the name. */
+static const char *check_host(const struct http *h, struct MHD_Connection *connection, const char *version, const char **target,
+                              unsigned *status)
+{
+  const char *host = h->lib.MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
+  const char *scheme = h->config.tls != NULL ? "https://" : "http://";
+  unsigned count = 0;
+  h->lib.MHD_get_connection_values(connection, MHD_HEADER_KIND, count_host, &count);
+  if (count > 1 || (count == 0 && strcmp(version, "HTTP/1.0") != 0)) {
+    *status = 400;
+    return "one Host header expected";
+  }
+  if (strncasecmp(*target, scheme, strlen(scheme)) == 0) {
+    host = *target + strlen(scheme);
+    *target = host + strcspn(host, "/");
+  }
+  *status = 421;
+  return host == NULL || h->config.tls != NULL || names_us(h, host) ? NULL : "this server has another name (--http-name)";
 }
 
 /* NULL, or why the request is refused; then *status is set. */
 static const char *reject_reason(const struct http *h, struct MHD_Connection *connection, const char *path, const char *method,
                                  const struct page **page, unsigned *status)
 {
-  const char *host = h->lib.MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
   const char *type = h->lib.MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Content-Type");
   bool is_rpc = strcmp(path, "/rpc") == 0;
   *page = NULL;
   for (size_t i = 0; i < sizeof pages / sizeof *pages; i++) {
     *page = strcmp(path, pages[i].path) == 0 ? &pages[i] : *page;
   }
-  if (host == NULL || !names_us(h, host)) {
-    *status = 421;
-    return "this server has another name (--http-name)";
+  const struct http_connection *p = connection_of(h, connection);
+  if (h->config.tls != NULL && !p->relay.is_known && (*page == NULL || !(*page)->is_probe)) {
+    count_rejection(p, REJECTED_TLS, "it shows no certificate");
+    *status = 403;
+    return "without a client certificate, there are only /health, /readyz and /livez";
   }
   if (!is_rpc && *page == NULL) {
     *status = 404;
     return "there are /rpc, /status, /health, /readyz, /livez and /metrics";
   }
-  if (strcmp(method, is_rpc ? "POST" : "GET") != 0) {
+  if (strcmp(method, is_rpc ? "POST" : "GET") != 0 && (is_rpc || strcmp(method, "HEAD") != 0)) { /* the library leaves out the body */
     *status = 405;
-    return is_rpc ? "POST expected" : "GET expected";
+    return is_rpc ? post_expected : "GET expected";
   }
   if (is_rpc && (type == NULL || strncasecmp(type, "application/json", 16) != 0)) {
     *status = 415;
@@ -305,7 +459,7 @@ static enum MHD_Result ask(struct exchange *e)
   struct http *h = e->http;
   bool is_page = e->page != NULL; /* its request is fixed: no client can choose it */
   if (is_page && e->page->request == NULL) {
-    return answer(h, e->connection, 200, SLICE("{\"type\":\"alive\"}\n"), "application/json");
+    return answer(h, e->connection, 200, SLICE("{\"type\":\"alive\"}\n"), "application/json", NULL);
   }
   struct slice body = is_page ? slice_of(e->page->request, strlen(e->page->request)) : buf_slice(&e->body);
   struct json_envelope envelope;
@@ -331,10 +485,6 @@ static enum MHD_Result ask(struct exchange *e)
   let_go(e);
   list_add(&h->waiting, &e->in_waiting);
   e->asked_ms = uv_now(h->config.loop);
-  if (!uv_is_active((uv_handle_t *)&h->late)) {
-    uint64_t pause_ms = h->config.idle_ms / 4 + 1;
-    uv_timer_start(&h->late, on_late, pause_ms, pause_ms);
-  }
   h->lib.MHD_suspend_connection(e->connection);
   return MHD_YES;
 }
@@ -348,6 +498,7 @@ static enum MHD_Result take_piece(struct exchange *e, struct slice piece)
   e->received += piece.len;
   if (took_ms >= h->body_ms) { /* each period counts alone: in an average, 15 MiB at once would pay for eight hours */
     if (e->received < took_ms / 1000 * HTTP_BODY_RATE) {
+      close_idle(connection_of(h, e->connection), "the body arrives too slowly");
       return MHD_NO;
     }
     e->period_ms += took_ms;
@@ -376,11 +527,12 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 {
   struct http *h = arg;
   struct exchange *e = *context;
-  (void)version;
   if (e == NULL) {
-    const struct page *page;
+    const struct page *page = NULL;
     unsigned status;
-    const char *wrong = reject_reason(h, connection, path, method, &page, &status);
+    connection_of(h, connection)->deadline_ms = 0;
+    const char *wrong = check_host(h, connection, version, &path, &status);
+    wrong = wrong != NULL ? wrong : reject_reason(h, connection, path, method, &page, &status);
     mark_idle(h, connection);
     if (wrong != NULL) {
       return refuse(h, connection, status, wrong);
@@ -398,20 +550,27 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
   }
   if (e->answered) {
     return answer(h, connection, e->status, buf_slice(&e->reply),
-                  e->page != NULL && e->page->text != NULL ? "text/plain; version=0.0.4" : "application/json");
+                  e->page != NULL && e->page->text != NULL ? "text/plain; version=0.0.4" : "application/json", NULL);
   }
   list_remove(&connection_of(h, connection)->in_idle);
   set_patience(e, h->config.idle_ms);
-  return e->refusal == 0
-             ? ask(e)
-             : refuse(h, connection, e->refusal,
-                      e->refusal == 413 ? "the request is larger than --max-line" : "too many large requests arrive at once: try again");
+  if (e->refusal == 0) {
+    return ask(e);
+  }
+  char text[100] = "too many large requests arrive at once: try again";
+  if (e->refusal == 413) {
+    snprintf(text, sizeof text, "the request is larger than --max-line, %zu bytes", h->config.body_max_bytes);
+  }
+  count_rejection(connection_of(h, connection), e->refusal == 413 ? REJECTED_TOO_LARGE : REJECTED_LIMIT, text);
+  return refuse(h, connection, e->refusal, text);
 }
 
 static void on_completed(void *arg, struct MHD_Connection *connection, void **context, enum MHD_RequestTerminationCode code)
 {
   struct exchange *e = *context;
-  (void)code;
+  if (code == MHD_REQUEST_TERMINATED_TIMEOUT_REACHED) {
+    count_rejection(connection_of(arg, connection), REJECTED_IDLE, "its request stands still");
+  }
   mark_idle(arg, connection);
   if (e != NULL) {
     let_go(e);
@@ -428,10 +587,7 @@ static void on_timer(uv_timer_t *timer);
 static void run(struct http *h)
 {
   MHD_UNSIGNED_LONG_LONG timeout_ms;
-  do { /* at its limit, the library stops listening. It listens again in the run after the one that has closed a connection */
-    h->has_closed = false;
-    h->lib.MHD_run(h->daemon);
-  } while (h->has_closed);
+  h->lib.MHD_run(h->daemon);
   if (h->lib.MHD_get_timeout(h->daemon, &timeout_ms) == MHD_YES) {
     uv_timer_start(&h->timer, on_timer, timeout_ms, 0);
   } else {
@@ -498,24 +654,26 @@ struct http *http_new(const struct http_config *config, int fd)
   h->body_ms = config->idle_ms < HTTP_BODY_MS ? config->idle_ms : HTTP_BODY_MS;
   list_init(&h->idle_connections);
   list_init(&h->waiting);
+  list_init(&h->connections);
+  gethostname(h->machine, sizeof h->machine - 1);
   if (!load(&h->lib, config->log)) {
     close(fd);
     http_free(h);
     return NULL;
   }
-  unsigned silent_s = (unsigned)((h->body_ms + 999) / 1000); /* until a request is complete */
-  h->daemon = h->lib.MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, h, MHD_OPTION_LISTEN_SOCKET, fd,
-                                      MHD_OPTION_CONNECTION_LIMIT, config->connections_max, MHD_OPTION_CONNECTION_TIMEOUT, silent_s,
+  /* The library's own limits lie beyond those of on_accepted() and on_late(), which say why a connection ends. */
+  unsigned silent_s = (unsigned)(2 * h->body_ms / 1000 + 1);
+  h->daemon = h->lib.MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, h,
+                                      MHD_OPTION_CONNECTION_LIMIT, 2u * HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT, silent_s,
                                       MHD_OPTION_NOTIFY_COMPLETED, on_completed, (void *)h, MHD_OPTION_NOTIFY_CONNECTION, on_connection,
                                       (void *)h, MHD_OPTION_END);
   const union MHD_DaemonInfo *info = h->daemon == NULL ? NULL : h->lib.MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_EPOLL_FD);
   if (info == NULL || uv_poll_init(config->loop, &h->poll, info->epoll_fd) != 0) {
     host_log_printf(config->log, LOG_ERROR, "the HTTP server cannot start");
     if (h->daemon != NULL) {
-      h->lib.MHD_stop_daemon(h->daemon); /* closes the socket */
-    } else {
-      close(fd);
+      h->lib.MHD_stop_daemon(h->daemon);
     }
+    close(fd);
     http_free(h);
     return NULL;
   }
@@ -524,11 +682,17 @@ struct http *http_new(const struct http_config *config, int fd)
   uv_idle_init(config->loop, &h->idle);
   h->poll.data = h->timer.data = h->late.data = h->idle.data = h;
   uv_poll_start(&h->poll, UV_READABLE, on_poll);
+  uv_timer_start(&h->late, on_late, h->body_ms / 4 + 1, h->body_ms / 4 + 1);
+  listener_start(&h->listener, config->loop,
+                 &(struct listener_config){
+                     .log = config->log, .whom = "HTTP clients", .reserved = config->reserved, .accepted = on_accepted, .arg = h},
+                 fd);
   return h;
 }
 
 void http_close(struct http *h)
 {
+  listener_close(&h->listener);
   uv_close((uv_handle_t *)&h->poll, NULL);
   uv_close((uv_handle_t *)&h->timer, NULL);
   uv_close((uv_handle_t *)&h->late, NULL);
@@ -538,6 +702,9 @@ void http_close(struct http *h)
     resume(e);
   }
   h->lib.MHD_stop_daemon(h->daemon);
+  list_each (struct http_connection, p, &h->connections, in_all) {
+    tls_relay_close(&p->relay);
+  }
 }
 
 void http_free(struct http *h)
@@ -545,6 +712,7 @@ void http_free(struct http *h)
   if (h->lib.handle != NULL) {
     dlclose(h->lib.handle);
   }
+  rejected_connections_free(&h->refusals);
   buf_free(&h->scratch);
   free(h);
 }

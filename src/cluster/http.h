@@ -8,8 +8,10 @@
  *   GET  /livez    200 as long as the event loop runs
  *   GET  /metrics  for Prometheus
  *
- * For programs, not for web pages: the Host header must name this server, which prevents DNS rebinding, and no other origin is ever allowed
- * (no CORS). GNU libmicrohttpd implements HTTP; it is loaded only with --http, and runs on the event loop. */
+ * HEAD works wherever GET does. Over HTTPS, all but /health, /readyz and /livez need a client certificate: probes cannot show one.
+ *
+ * For programs, not for web pages: without TLS, a name in the Host header must be this server's, which prevents DNS rebinding, and no other
+ * origin is ever allowed (no CORS). GNU libmicrohttpd implements HTTP; it is loaded only if it is used, and runs on the event loop. */
 #ifndef VORTEX_CLUSTER_HTTP_H
 #define VORTEX_CLUSTER_HTTP_H
 
@@ -29,12 +31,15 @@ struct http;
 
 struct http_config {
   uv_loop_t *loop;
+  struct stream_hub *hub;
+  struct tls *tls; /* NULL = plain HTTP. Borrowed. */
   struct host_log *log;
   struct clients *clients;       /* carries the requests. Borrowed. */
   const struct address *address; /* the listening address, accepted in Host. Borrowed. */
   const char *name;              /* host name that is accepted, too; NULL = none. Borrowed. */
   size_t body_max_bytes;
   unsigned connections_max;
+  unsigned reserved; /* file descriptors to leave for other uses */
   uint64_t idle_ms;
   void (*work)(void *arg); /* called before requests are handled */
   void *work_arg;
@@ -42,6 +47,9 @@ struct http_config {
 
 /* Copies config. Takes `fd`, a listening socket. Returns owned, or NULL after logging the reason: the library is missing, for example. */
 struct http *http_new(const struct http_config *config, int fd);
+
+/* Adds the counts of refused connections to a JSON object (cluster/rejected_connections.h). */
+void http_write_rejections(const struct http *h, struct buf *out);
 
 /* Ends all connections and closes the handles on the loop, which must run once more. Call it before clients_close(). */
 void http_close(struct http *h);

@@ -31,6 +31,14 @@ static void close_link(struct link *l)
   stream_close(&l->stream);
 }
 
+static void refuse(struct link *l, enum rejection kind, const char *from, const char *why)
+{
+  char who[HELLO_TEXT_MAX + sizeof l->host + sizeof " ()"];
+  snprintf(who, sizeof who, from[0] != '\0' ? "%s (%s)" : "%s%s", from, l->host);
+  rejected_connections_add(&l->peers->rejected, l->peers->config.log, peers_now_ms(l->peers), kind, who, why);
+  close_link(l);
+}
+
 /* ---- dialling ---- */
 
 void peers_back_off(struct peer *peer, const char *why)
@@ -46,6 +54,7 @@ void peers_back_off(struct peer *peer, const char *why)
   if (peer->state != PEER_CONNECTED) { /* an address that has just worked gets another try */
     peer->at_fallback = !peer->at_fallback && peer->fallback.port[0] != '\0' && !address_equal(&peer->fallback, &peer->address);
   }
+  peer->listens = peer->link != NULL && peer->link->opened;
   peer->tries += !peer->at_fallback;
   if (peer->link != NULL) {
     close_link(peer->link);
@@ -151,10 +160,7 @@ static void dial(struct peer *peer)
 
 void peers_refuse(struct link *l, const char *from, const char *why)
 {
-  char who[HELLO_TEXT_MAX + sizeof l->host + sizeof " ()"];
-  snprintf(who, sizeof who, from[0] != '\0' ? "%s (%s)" : "%s%s", from, l->host);
-  rejected_connections_add(&l->peers->rejected, l->peers->config.log, peers_now_ms(l->peers), who, why);
-  close_link(l);
+  refuse(l, l->stream.tls != NULL && why == tls_link_why(l->stream.tls) ? REJECTED_TLS : REJECTED_PROTOCOL, from, why);
 }
 
 void peers_close_inbound(struct peers *p, const char *id, const struct link *except)
@@ -171,7 +177,7 @@ static bool drop_oldest_silent(struct peers *p)
 {
   list_each (struct link, l, &p->links, in_links) {
     if (!l->dialled && !l->greeted && !l->stream.closing) {
-      peers_refuse(l, "", "too many connections, and no hello on this one yet");
+      refuse(l, REJECTED_IDLE, "", "too many connections, and no hello on this one yet");
       return true;
     }
   }
@@ -182,6 +188,10 @@ static void on_inbound(void *arg, int fd, const struct sockaddr *from, bool scar
 {
   struct peers *p = arg;
   if ((scarce || p->inbound >= PEERS_INBOUND_MAX) && !drop_oldest_silent(p)) {
+    char host[INET6_ADDRSTRLEN];
+    dial_name_machine(from, host);
+    rejected_connections_add(&p->rejected, p->config.log, peers_now_ms(p), REJECTED_LIMIT, host,
+                             scarce ? "no descriptors are left for members (LimitNOFILE)" : "too many members are connected");
     close(fd);
     return;
   }
@@ -208,6 +218,8 @@ static void on_timer(uv_timer_t *timer)
     if (l->waits) {
       l->waits = false;
       stream_resume(&l->stream);
+    } else if (l->peer == NULL) {
+      refuse(l, REJECTED_IDLE, "", "no hello in time");
     } else {
       peers_fail(l, "no hello in time");
     }
@@ -360,6 +372,21 @@ bool peers_is_connected(const struct peers *p, const char *id, uint64_t but)
     }
   }
   return false;
+}
+
+bool peers_majority_runs(const struct peers *p)
+{
+  size_t running = 1;
+  for (size_t i = dict_next(&p->by_id, 0); i < p->by_id.cap; i = dict_next(&p->by_id, i + 1)) {
+    const struct peer *peer = p->by_id.slots[i].value;
+    running += peer->listens || (peer->link != NULL && peer->link->opened);
+  }
+  return running > (p->by_id.len + 1) / 2;
+}
+
+void peers_write_rejections(const struct peers *p, struct buf *out)
+{
+  rejected_connections_write(&p->rejected, "member", out);
 }
 
 uint64_t peers_rejected(const struct peers *p)

@@ -84,6 +84,12 @@ bool peers_is_connected(const struct peers *p, const char *id, uint64_t but);
 /* Number of rejected connections. */
 uint64_t peers_rejected(const struct peers *p);
 
+/* Adds them by kind to a JSON object (cluster/rejected_connections.h). */
+void peers_write_rejections(const struct peers *p, struct buf *out);
+
+/* Whether most members, with this one, have an open port. They need not accept this member. */
+bool peers_majority_runs(const struct peers *p);
+
 /* Closes all handles; the loop must run until they are closed. */
 void peers_close(struct peers *p);
 void peers_free(struct peers *p);

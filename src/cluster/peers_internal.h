@@ -36,6 +36,7 @@ struct link {
 
 struct peer {
   struct peers *peers;
+  bool listens; /* the last try has reached its port */
   char id[HELLO_TEXT_MAX + 1];
   struct address address;
   struct address fallback; /* no port = none */

@@ -112,6 +112,9 @@ static void write_now(struct stream *s)
   } else if (s->blocked != was_blocked) {
     watch(s);
   }
+  if (error == 0 && !s->blocked && s->user->drained != NULL) {
+    s->user->drained(s->self);
+  }
 }
 
 struct buf *stream_out(struct stream *s)

@@ -34,6 +34,8 @@ struct stream_user {
   /* The other end has closed its sending side. True: the stream stays open for writing. NULL = the stream ends. */
   bool (*half_closed)(void *self);
 
+  void (*drained)(void *self); /* all output is sent. May be NULL */
+
   void (*ended)(void *self, const char *why); /* the stream has ended; to be closed now or later. Called once */
   void (*closed)(void *self);                 /* after stream_close(): the stream's memory may be freed */
 };

@@ -1,6 +1,7 @@
 /* TLS by OpenSSL 3, loaded with dlopen(): only clusters that use TLS need it installed. */
 #include "cluster/tls.h"
 
+#include <arpa/inet.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <openssl/err.h>
@@ -9,9 +10,12 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/memory.h"
+
+#define DAY_S ((time_t)86400)
 
 /* Functions of the library, which load() looks up by name. */
 #define FUNCTIONS(X)                                                                                                                       \
@@ -25,6 +29,17 @@
   X(SSL_CTX_use_certificate_chain_file)                                                                                                    \
   X(SSL_CTX_use_PrivateKey_file)                                                                                                           \
   X(SSL_CTX_load_verify_locations)                                                                                                         \
+  X(SSL_CTX_get0_certificate)                                                                                                              \
+  X(SSL_set_verify)                                                                                                                        \
+  X(BIO_new_file)                                                                                                                          \
+  X(BIO_free)                                                                                                                              \
+  X(PEM_read_bio_X509_AUX)                                                                                                                 \
+  X(X509_get0_notAfter)                                                                                                                    \
+  X(X509_get0_notBefore)                                                                                                                   \
+  X(ASN1_TIME_to_tm)                                                                                                                       \
+  X(X509_get_extension_flags)                                                                                                              \
+  X(X509_check_host)                                                                                                                       \
+  X(X509_check_ip_asc)                                                                                                                     \
   X(SSL_new)                                                                                                                               \
   X(SSL_free)                                                                                                                              \
   X(SSL_set_fd)                                                                                                                            \
@@ -58,6 +73,7 @@
 struct tls {
   void *library;
   SSL_CTX *context;
+  time_t ends[2]; /* of the own chain, and of the authorities */
 #define X(name) __typeof__(name) *(name);
   FUNCTIONS(X)
 #undef X
@@ -69,6 +85,8 @@ struct tls_link {
   bool recv_wants_write;
   bool send_wants_read;
   bool broken;
+  bool was_open;
+  bool is_refused;
   char why[512];
 };
 
@@ -203,18 +221,31 @@ static bool read_files(struct tls *t, const struct tls_files *files, struct buf 
   return wrong == NULL;
 }
 
-struct tls *tls_new(const struct tls_files *files, struct buf *why)
+static time_t seconds_of(const struct tls *t, const ASN1_TIME *time)
 {
-  struct tls *t = memory_must(calloc(1, sizeof *t));
-  if (!load(t, why)) {
-    tls_free(t);
-    return NULL;
+  struct tm tm;
+  return t->ASN1_TIME_to_tm(time, &tm) == 1 ? timegm(&tm) : 0;
+}
+
+static time_t first_end(const struct tls *t, const char *path)
+{
+  BIO *file = t->BIO_new_file(path, "r");
+  time_t first = 0;
+  for (X509 *cert; file != NULL && (cert = t->PEM_read_bio_X509_AUX(file, NULL, no_password, NULL)) != NULL; t->X509_free(cert)) {
+    time_t end = seconds_of(t, t->X509_get0_notAfter(cert));
+    first = first == 0 || end < first ? end : first;
   }
+  t->BIO_free(file);
+  return first;
+}
+
+/* Sets t->context, which the caller frees after a failure, too. */
+static bool make_context(struct tls *t, const struct tls_files *files, struct buf *why)
+{
   t->context = t->SSL_CTX_new(t->TLS_method());
   if (t->context == NULL) {
     buf_append_str(why, reason(t));
-    tls_free(t);
-    return NULL;
+    return false;
   }
   t->SSL_CTX_ctrl(t->context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL);
   t->SSL_CTX_ctrl(t->context, SSL_CTRL_MODE, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS,
@@ -222,6 +253,17 @@ struct tls *tls_new(const struct tls_files *files, struct buf *why)
   t->SSL_CTX_set_num_tickets(t->context, 0); /* no session tickets: every connection has to prove its certificate */
   t->SSL_CTX_set_verify(t->context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
   if (!read_files(t, files, why)) {
+    return false;
+  }
+  t->ends[0] = first_end(t, files->cert);
+  t->ends[1] = first_end(t, files->ca);
+  return true;
+}
+
+struct tls *tls_new(const struct tls_files *files, struct buf *why)
+{
+  struct tls *t = memory_must(calloc(1, sizeof *t));
+  if (!load(t, why) || !make_context(t, files, why)) {
     tls_free(t);
     return NULL;
   }
@@ -255,6 +297,18 @@ struct tls_link *tls_link_new(struct tls *t, int fd, bool dialled)
   return l;
 }
 
+void tls_link_allow_anonymous(struct tls_link *l)
+{
+  l->tls->SSL_set_verify(l->ssl, SSL_VERIFY_PEER, NULL);
+}
+
+bool tls_link_has_certificate(const struct tls_link *l)
+{
+  X509 *cert = l->tls->SSL_get1_peer_certificate(l->ssl);
+  l->tls->X509_free(cert);
+  return cert != NULL && l->tls->SSL_get_verify_result(l->ssl) == X509_V_OK;
+}
+
 void tls_link_free(struct tls_link *l)
 {
   if (l == NULL) {
@@ -278,6 +332,7 @@ static ssize_t result_of(struct tls_link *l, int n, int opposite, bool *crossed)
   int error = n > 0 ? SSL_ERROR_NONE : t->SSL_get_error(l->ssl, n);
   *crossed = error == opposite;
   if (n > 0) {
+    l->was_open = true;
     return n;
   }
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
@@ -292,6 +347,8 @@ static ssize_t result_of(struct tls_link *l, int n, int opposite, bool *crossed)
     errno = system;
     return -1;
   }
+  int code = ERR_GET_REASON(t->ERR_peek_last_error());
+  l->is_refused = !l->was_open && code != 0 && code != SSL_R_UNEXPECTED_EOF_WHILE_READING;
   long verified = t->SSL_get_verify_result(l->ssl);
   const char *todo = advice(t, verified, tls_link_is_open(l));
   if (verified != X509_V_OK) {
@@ -336,6 +393,11 @@ bool tls_send_wants_read(const struct tls_link *l)
 const char *tls_link_why(struct tls_link *l)
 {
   return l->why;
+}
+
+bool tls_link_is_refused(const struct tls_link *l)
+{
+  return l->is_refused;
 }
 
 /* ---- names ---- */
@@ -413,4 +475,111 @@ bool tls_link_names(struct tls_link *l, const char *id)
     t->X509_free(cert);
   }
   return named;
+}
+
+/* Appends the host names and addresses of a certificate, each behind a blank, without the name `except`. */
+static void list_hosts(const struct tls *t, const X509 *cert, const char *except, struct buf *out)
+{
+  GENERAL_NAMES *names = t->X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+  for (int i = 0; i < t->OPENSSL_sk_num((const OPENSSL_STACK *)names); i++) {
+    const GENERAL_NAME *name = t->OPENSSL_sk_value((const OPENSSL_STACK *)names, i);
+    if (name->type == GEN_DNS && !is_name(t, name->d.dNSName, except)) {
+      buf_printf(out, " %.*s", t->ASN1_STRING_length(name->d.dNSName), (const char *)t->ASN1_STRING_get0_data(name->d.dNSName));
+    } else if (name->type == GEN_IPADD) {
+      char text[INET6_ADDRSTRLEN] = "?";
+      int len = t->ASN1_STRING_length(name->d.iPAddress);
+      inet_ntop(len == 4 ? AF_INET : len == 16 ? AF_INET6 : AF_UNSPEC, t->ASN1_STRING_get0_data(name->d.iPAddress), text, sizeof text);
+      buf_printf(out, " %s", text);
+    }
+  }
+  t->GENERAL_NAMES_free(names);
+}
+
+/* An address matches only an address. The common name never counts, and a wildcard only as the whole first label. */
+static bool has_host(const struct tls *t, X509 *cert, const char *host)
+{
+  int as_address = t->X509_check_ip_asc(cert, host, 0); /* -2: it is none */
+  size_t len = strlen(host);
+  if (as_address != -2 || len == 0 || host[0] == '.') { /* for OpenSSL, a leading dot matches all subdomains */
+    return as_address == 1;
+  }
+  len -= host[len - 1] == '.';
+  return t->X509_check_host(cert, host, len, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
+}
+
+enum tls_host tls_link_check_host(struct tls_link *l, const char *host, const char *id)
+{
+  const struct tls *t = l->tls;
+  X509 *cert = t->SSL_get1_peer_certificate(l->ssl); /* a server always shows one */
+  struct buf hosts = {0};
+  list_hosts(t, cert, strchr(id, '.') == NULL ? id : "", &hosts);
+  enum tls_host result = has_host(t, cert, host) ? TLS_HOST_MATCHES : hosts.len > 0 ? TLS_HOST_DIFFERS : TLS_HOST_UNNAMED;
+  if (result == TLS_HOST_DIFFERS) {
+    snprintf(l->why, sizeof l->why, "TLS: its certificate is not for %s. Use one of its names, in the address or as --tls-name:%.*s", host,
+             (int)hosts.len, hosts.data);
+  }
+  buf_free(&hosts);
+  t->X509_free(cert);
+  return result;
+}
+
+/* ---- renewal ---- */
+
+/* Whether the others could accept the certificate. If not, this member would be out at the next break of a connection. */
+static bool is_usable(const struct tls *t, const char *path, const char *id, struct buf *why)
+{
+  const X509 *cert = t->SSL_CTX_get0_certificate(t->context);
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  if (!has_dns_name(t, cert, id) && !has_common_name(t, cert, id)) {
+    buf_printf(why, "%s does not name %s", path, id);
+    return false;
+  }
+  if (now.tv_sec < seconds_of(t, t->X509_get0_notBefore(cert)) || now.tv_sec > seconds_of(t, t->X509_get0_notAfter(cert))) {
+    buf_printf(why, "%s is not valid now: check its dates, and this machine's clock", path);
+    return false;
+  }
+  return true;
+}
+
+bool tls_reload(struct tls *t, const struct tls_files *files, const char *id, struct buf *why)
+{
+  struct tls next = *t;
+  bool good = make_context(&next, files, why) && is_usable(&next, files->cert, id, why);
+  t->SSL_CTX_free(good ? t->context : next.context); /* each connection has a reference of its own */
+  if (good) {
+    *t = next;
+  }
+  return good;
+}
+
+time_t tls_ends(const struct tls *t, bool of_authorities)
+{
+  return t->ends[of_authorities];
+}
+
+void tls_warnings(const struct tls *t, const struct tls_files *files, void (*warn)(void *arg, const char *text), void *arg)
+{
+  char text[1024];
+  struct stat key;
+  for (size_t i = 0; i < 2; i++) {
+    time_t left = t->ends[i] - time(NULL);
+    struct tm tm;
+    char date[32];
+    if (left <= TLS_WARNING_DAYS * DAY_S && gmtime_r(&t->ends[i], &tm) != NULL && strftime(date, sizeof date, "%F %R UTC", &tm) > 0) {
+      snprintf(text, sizeof text, "a certificate in %s %s on %s: renew it%s", i == 0 ? files->cert : files->ca,
+               left < 0 ? "has expired" : "expires", date, files->of_member ? ", and send SIGHUP" : "");
+      warn(arg, text);
+    }
+  }
+  if ((t->X509_get_extension_flags(t->SSL_CTX_get0_certificate(t->context)) & EXFLAG_CA) != 0) {
+    snprintf(text, sizeof text, "%s has CA:TRUE, so its key can sign new members: it needs basicConstraints=critical,CA:FALSE",
+             files->cert);
+    warn(arg, text);
+  }
+  /* Another owner, such as root, gives this user the key through a group. */
+  if (stat(files->key, &key) == 0 && (key.st_mode & (key.st_uid == geteuid() ? S_IRGRP | S_IROTH : S_IROTH)) != 0) {
+    snprintf(text, sizeof text, "other users can read the key %s (mode %03o): chmod 600", files->key, (unsigned)key.st_mode & 0777);
+    warn(arg, text);
+  }
 }

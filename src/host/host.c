@@ -128,6 +128,12 @@ static void env_leaving(void *self)
   watchdog_work(&h->watchdog);
 }
 
+static void env_proposal_ended(void *self, int error, uint64_t took_ns)
+{
+  const struct host *h = self;
+  h->transport.proposal_ended(h->transport.self, error, took_ns);
+}
+
 static bool env_run_in_child(void *self, size_t about, node_child_fn make, node_child_done_fn made, void *arg)
 {
   const struct host *h = self;
@@ -145,6 +151,7 @@ struct node_env host_env(struct host *h)
       .log = env_log,
       .applying = env_applying,
       .leaving = env_leaving,
+      .proposal_ended = h->transport.proposal_ended != NULL ? env_proposal_ended : NULL,
       .run_in_child = h->transport.child != NULL ? env_run_in_child : NULL,
       .disk = h->transport.disk != NULL ? h->transport.disk
               : h->disk != NULL         ? disk_ops(h->disk)

@@ -59,8 +59,13 @@ end
 
 function TestCommands:test_a_full_member_is_passed_over()
   local full = members.start({ count = 1, source = PONG, start = false }).n1
-  full.within = { "sh", "-c", 'ulimit -n 100 && exec "$@"', "sh" } -- fewer descriptors than a member keeps for itself
+  full.within = { "sh", "-c", 'ulimit -n 100 && exec "$@"', "sh" }
   full:start()
+  repeat
+    local client = full:connect()
+    client:write '{"body":{"type":"ping","msg_id":1}}\n'
+    local reply = client:line()
+  until not reply or reply.body.type == "error"
   local n1 = members.start({ count = 1, source = PONG }).n1
   lu.assertEquals({ members.command("call", full:at() .. "," .. n1:at(), PING) }, { 0, '{"type":"ping_ok"}' })
   fails({ '"code":11', "too many clients" }, "call", "--timeout", "1", full:at(), PING)

@@ -30,12 +30,13 @@ end
 --- Takes a backup of each group's current state, with the effects of all answered requests. Returns the ticket for M.line().
 ---@param cluster string its id
 ---@param opened table[] vortex.raft's
+---@param scripts? string the cluster's scripts, as in the data folder
 ---@return string
-function M.take(cluster, opened)
-  local lines = { core.encode { backup = 1, cluster = cluster, groups = #opened } }
+function M.take(cluster, opened, scripts)
+  local lines = { core.encode { backup = 1, cluster = cluster, groups = #opened, scripts = scripts } }
   for _, one in ipairs(opened) do
     add_state(lines, one.group:status().name, one.group:read(function(state)
-      return check.freeze(one.snapshot and one.snapshot(state) or state, "state")
+      return (one.head or "") .. check.freeze(one.snapshot and one.snapshot(state) or state, "state")
     end))
   end
   lines[#lines + 1] = core.encode { ["end"] = #lines }

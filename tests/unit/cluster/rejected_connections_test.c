@@ -32,7 +32,7 @@ static bool is_told(uint64_t now_ms, const char *from, const char *why, const ch
   char text[300] = "";
   struct pollfd p = {.fd = ends[0], .events = POLLIN};
   host_log_init(&log, ends[1], LOG_INFO, false);
-  rejected_connections_add(&refusals, &log, now_ms, from, why);
+  rejected_connections_add(&refusals, &log, now_ms, REJECTED_PROTOCOL, from, why);
   if (poll(&p, 1, 0) == 0) {
     return false;
   }
