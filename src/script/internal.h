@@ -211,6 +211,7 @@ struct script {
   struct script_field *fields; /* buffer of the encoder: members of the open objects */
   size_t fields_len;
   size_t fields_cap;
+  struct codec_name names[CODEC_NAMES];
   struct buf text;    /* buffer of the decoder: strings with escapes */
   struct buf encoded; /* buffer for a text that is encoded before a line begins */
 

@@ -45,10 +45,11 @@ struct script_config {
   lua_Alloc alloc;         /* NULL = the built-in one, which aborts when out of memory; another one may return NULL */
   void *alloc_arg;
 
-  /* Saves memory at the expense of speed: when the heap has grown by an eighth, the script collects its garbage after the current call
+  /* Saves memory at the expense of speed: when the heap has grown by trim_percent, the script collects its garbage after the current call
    * from the node and then calls this, which may return free memory to the system. Not if the script has changed the collector's pause.
    * May be NULL. */
   void (*trim)(void *alloc_arg);
+  int trim_percent;
 
   lua_State *(*newstate)(lua_Alloc f, void *ud); /* NULL = lua_newstate */
   struct script_cache *cache;                    /* borrowed for the script's life; NULL = none */

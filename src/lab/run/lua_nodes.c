@@ -11,6 +11,7 @@
 #include "lab/run/sandbox.h"
 
 #define THRIFTY_NODES   256          /* from this cluster size on, arenas return memory after each collection, at the cost of time */
+#define CROWDED_NODES   768          /* from this size on, they collect when a heap has grown by an eighth, not when it has doubled */
 #define SEGMENT_BYTES   (256u << 10) /* small, so that a run fills several log segments and tests the change between them */
 #define SNAPSHOT_BYTES  (8u << 10)   /* about a hundred commands */
 #define TAIL_ENTRIES    16           /* few, so that a node that was away needs the leader's snapshot */
@@ -91,6 +92,7 @@ static void *start(void *self, struct sim_node *sn, unsigned index, unsigned inc
       .alloc = arena_realloc,
       .alloc_arg = m->arena,
       .trim = c->nodes >= THRIFTY_NODES ? trim : NULL,
+      .trim_percent = c->nodes >= CROWDED_NODES ? 12 : 100,
       .newstate = arena_newstate,
       .cache = all->cache,
       .no_environment = true,
