@@ -67,12 +67,13 @@ static const struct option_row rows[] = {
     {"--no-wait", NULL, option_flag, AT(no_wait), .added = true, .help = "add and remove return as soon as the change is accepted"},
     {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns), .added = true,
      .help = "how long they wait; the change goes on afterwards (default: 60)"},
-    {.help = "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE  as for vortex-lua call, if the cluster has TLS\n"
+    {.help = "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE, --tls-name NAME  as for vortex-lua call\n"
              "\n"
              "Exit status: 0, 1 if it was refused or is not done in time, 2 if the command line was wrong."},
     {"--tls-cert", "FILE", option_text, .offset = AT(tls.cert)},
     {"--tls-key", "FILE", option_text, .offset = AT(tls.key)},
     {"--tls-ca", "FILE", option_text, .offset = AT(tls.ca)},
+    {"--tls-name", "NAME", option_text, .offset = AT(tls.name), .added = true},
     OPTION_HELP(NULL),
     OPTION_VERSION(NULL),
     {0},

@@ -5,6 +5,8 @@
 #include <lauxlib.h>
 #include <stdlib.h>
 
+#include "app/service_module.h"
+
 /* The upvalue of all functions. */
 static struct cluster *cluster_of(lua_State *L)
 {
@@ -109,6 +111,8 @@ static int open(lua_State *L)
   luaL_newlibtable(L, functions);
   lua_pushvalue(L, lua_upvalueindex(1));
   luaL_setfuncs(L, functions, 1);
+  lua_pushvalue(L, lua_upvalueindex(1));
+  luaL_setfuncs(L, app_service_functions, 1);
   return 1;
 }
 
