@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "base/error.h"
+#include "base/huge_pages.h"
 #include "base/memory.h"
 #include "host/fds.h"
 #include "host/worker_thread.h"
@@ -130,6 +131,7 @@ static void run(struct worker_job *job)
   a->error = ERROR_CRASH; /* assume that it has died */
   if (read_all(a->from, &outcome, sizeof outcome)) {
     size_t len = (size_t)outcome.len;
+    huge_pages_reserve(&a->made, len);
     if (len == 0 || read_all(a->from, buf_reserve(&a->made, len), len)) {
       a->made.len = len;
       a->error = (int)outcome.error;

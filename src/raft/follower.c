@@ -273,6 +273,7 @@ void raft_on_install(struct raft *r, const struct raft_message *m)
   chunk->last = in->complete;
   chunk->index = in->index;
   chunk->log_term = in->log_term;
+  chunk->size = in->size;
   chunk->offset = m->install.offset;
   chunk->length = m->install.length;
   chunk->configuration_index = in->configuration_index;

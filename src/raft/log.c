@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/huge_pages.h"
+
 /* ---- entries ---- */
 
 static uint64_t *end_of(const struct raft_log *log, uint64_t index)
@@ -26,7 +28,7 @@ static void make_room(struct raft_log *log, size_t count)
   while (cap < want) {
     cap *= 2;
   }
-  uint64_t *ends = memory_zeroed(cap, sizeof *ends);
+  uint64_t *ends = huge_pages_advise(memory_zeroed(cap, sizeof *ends), cap * sizeof *ends);
   for (uint64_t i = log->first; i <= log->last; i++) {
     ends[i & (cap - 1)] = *end_of(log, i);
   }

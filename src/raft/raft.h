@@ -301,6 +301,7 @@ struct raft_chunk {
   bool last; /* complete: make it durable, restore it, and step RAFT_EVENT_SNAPSHOT_RESTORED */
   uint64_t index;
   uint64_t log_term;
+  uint64_t size; /* of the whole snapshot */
   uint64_t offset;
   uint64_t length;
   uint64_t configuration_index;

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/huge_pages.h"
 #include "node/wire.h"
 #include "replica/raft_internal.h"
 #include "json/iter.h"
@@ -426,6 +427,7 @@ void snapshot_chunk(struct node_group *g, const struct raft_chunk *chunk, struct
   assert(chunk->length == bytes.len);
   if (chunk->offset == 0) {
     buf_clear(&g->incoming);
+    huge_pages_reserve(&g->incoming, (size_t)chunk->size);
   }
   assert(chunk->offset == g->incoming.len);
   buf_append_slice(&g->incoming, bytes);

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/error.h"
+#include "base/huge_pages.h"
 #include "base/memory.h"
 #include "wal/recovery.h"
 #include "wal/replay.h"
@@ -151,6 +152,7 @@ static int report_snapshot(struct wal_recovery *r, const struct wal_group *g, co
 
 static int read_range(const struct wal_recovery *r, unsigned file, uint64_t at, struct buf *out, size_t len)
 {
+  huge_pages_reserve(out, len);
   if (len > 0 && r->reader.read(r->reader.self, file, at, buf_reserve(out, len), len) != 0) {
     return ERROR_IO;
   }

@@ -11,12 +11,19 @@
 
 #include "base/slice.h"
 
+struct wal_retired;
+
 /* Free chunks, shared by all rings of a log. Zero-initialized = empty. */
 struct wal_pool {
   char *chunks[64];
   size_t count;
+  struct wal_retired *retired;
 };
 void wal_pool_free(struct wal_pool *p);
+
+/* Frees an allocation; a large one later, by wal_pool_release(), which frees a piece and returns whether more is left. */
+void wal_pool_retire(struct wal_pool *p, void *memory, size_t size);
+bool wal_pool_release(struct wal_pool *p);
 
 struct wal_item {
   uint64_t term;
@@ -37,7 +44,9 @@ struct wal_ring {
   size_t count;
   size_t bytes; /* bytes of all entries */
   struct wal_item *items;
-  size_t cap; /* a power of two, or 0 */
+  size_t cap;                 /* a power of two, or 0 */
+  struct wal_item *old_items; /* the ring before it doubled; NULL = all its entries have moved */
+  uint64_t old_end;           /* entries before this index are still there */
   struct wal_chunk *chunks;
   size_t chunk_at; /* chunks before it have been released */
   size_t chunk_end;
@@ -70,7 +79,10 @@ static inline uint64_t wal_ring_last(const struct wal_ring *r)
 /* NULL = none. Valid until the ring changes. */
 static inline const struct wal_item *wal_ring_at(const struct wal_ring *r, uint64_t index)
 {
-  return index - r->start < r->count ? &r->items[index & (r->cap - 1)] : NULL;
+  if (index - r->start >= r->count) {
+    return NULL;
+  }
+  return index < r->old_end ? &r->old_items[index & (r->cap / 2 - 1)] : &r->items[index & (r->cap - 1)];
 }
 
 #endif

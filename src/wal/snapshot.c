@@ -95,6 +95,10 @@ void wal_snapshot_activate(struct wal *w, struct wal_group *g)
   if (g->snapshot != NULL && g->snapshot->file != 0) {
     wal_files_add(&w->obsolete, g->snapshot->file);
   }
+  if (g->snapshot != NULL) {
+    wal_pool_retire(&w->pool, g->snapshot->data.data, g->snapshot->data.cap);
+    g->snapshot->data = (struct buf){0};
+  }
   wal_snapshot_free(g->snapshot);
   g->snapshot = g->pending_snapshot;
   g->pending_snapshot = NULL;

@@ -68,6 +68,11 @@ bool wal_full(const struct wal *w)
   return w->space != WAL_SPACE_FOUND;
 }
 
+void wal_release_memory(struct wal *w)
+{
+  wal_pool_release(&w->pool);
+}
+
 int wal_error(const struct wal *w)
 {
   return w->failed;

@@ -184,6 +184,10 @@ void wal_append_marker(struct wal *w);
 /* The error after which the log stopped; 0 = none. */
 int wal_error(const struct wal *w);
 
+/* Returns a piece of the memory of dropped entries and snapshots to the system. Call it often: a gigabyte at once would block the caller.
+ */
+void wal_release_memory(struct wal *w);
+
 /* ---- statistics ---- */
 
 struct wal_stats {

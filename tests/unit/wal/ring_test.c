@@ -149,3 +149,26 @@ TEST(bytes_never_move)
   }
   wal_ring_free(&r);
 }
+
+TEST(a_large_ring_is_freed_in_pieces)
+{
+  static char entry[1 << 20];
+  struct wal_pool pool = {0};
+  struct wal_ring r;
+  wal_ring_init(&r, 1);
+  for (int i = 1; i <= 130; i++) {
+    entry[0] = (char)i;
+    wal_ring_append(&r, &pool, 1, 1, slice_of(entry, sizeof entry));
+  }
+  wal_ring_drop(&r, &pool, 130);
+  assert_int_equal(r.bytes, sizeof entry);
+  assert_true(wal_pool_release(&pool));
+  assert_false(wal_pool_release(&pool));
+  assert_memory_equal(wal_ring_at(&r, 130)->bytes, entry, sizeof entry);
+  wal_pool_retire(&pool, malloc(100 << 20), 100 << 20);
+  assert_true(wal_pool_release(&pool));
+  assert_true(wal_pool_release(&pool));
+  assert_false(wal_pool_release(&pool));
+  wal_ring_free(&r);
+  wal_pool_free(&pool);
+}
