@@ -9,6 +9,7 @@
 #define MARK_DIGESTS 4096 /* digests of the last entries that are kept; under full load followers lag by about a thousand */
 
 struct node_group;
+struct wal;
 struct wire_command;
 
 /* A replica at a mark. */
@@ -113,7 +114,8 @@ void verdict_write_status(const struct node_group *g, struct buf *out);
 
 /* ---- repair.c ---- */
 
-void repair_recover(struct node_group *g); /* continues a repair after a restart */
+uint64_t repair_recorded_mark(const struct wal *w, struct slice group); /* 0 = the member is not excluded */
+void repair_recover(struct node_group *g);                              /* continues a repair after a restart */
 void repair_begin(struct node_group *g, uint64_t mark);
 void repair_allow(struct node_group *g); /* the script has changed: earlier repairs are forgotten */
 void repair_turn(struct node_group *g, uint64_t now);

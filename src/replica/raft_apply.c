@@ -47,6 +47,16 @@ static void fail(struct node_group *g, uint64_t index, int error)
   buf_free(&advice);
 }
 
+static void observe(struct node_group *g, uint64_t index, struct slice command, const struct node_apply_result *result)
+{
+  const struct node *n = g->groups->node;
+  const struct node_observer *observer = n->config.observer;
+  if (observer != NULL && observer->command != NULL) {
+    observer->command(observer->self, buf_slice(&g->name), g->groups->self,
+                      &(struct observer_command){g, n->behavior.self, index, command, result});
+  }
+}
+
 static int apply_command(struct node_group *g, uint64_t index, const struct wire_command *c, struct node_apply_result *result)
 {
   struct groups *gs = g->groups;
@@ -57,6 +67,7 @@ static int apply_command(struct node_group *g, uint64_t index, const struct wire
     leave_out(g, index, result);
     return 0;
   }
+  observe(g, index, c->command, NULL);
   gs->node->applying = true;
   if (n->env.applying != NULL) {
     n->env.applying(n->env.self, g->name.data, index);
@@ -68,6 +79,10 @@ static int apply_command(struct node_group *g, uint64_t index, const struct wire
     n->env.applying(n->env.self, g->name.data, 0);
   }
   gs->node->applying = false;
+  observe(g, index, c->command, result);
+  if (gs->replayed != NULL) {
+    *gs->replayed = (struct replay_step){true, result->switched, c->version, c->command, result->code, buf_slice(result->value)};
+  }
   if (error != 0) {
     fail(g, index, error);
   }
@@ -186,6 +201,22 @@ static uint64_t state_hash(struct node_group *g)
   return error == 0 ? mix_bytes(0, buf_slice(&gs->state)) : 0;
 }
 
+uint64_t observer_state_hash(struct node_group *g)
+{
+  struct node *n = g->groups->node;
+  struct buf said = {0};
+  n->captured_log = &said;
+  uint64_t hash = g->groups->stopped ? 0 : state_hash(g);
+  n->captured_log = NULL;
+  buf_free(&said);
+  return hash;
+}
+
+uint64_t observer_applied(const struct node_group *g)
+{
+  return g->applied;
+}
+
 uint64_t group_outcome(struct node_group *g, uint64_t index, const struct slice *state)
 {
   const struct node_observer *observer = g->groups->node->config.observer;
@@ -200,7 +231,7 @@ uint64_t group_outcome(struct node_group *g, uint64_t index, const struct slice 
   return outcome == 0 ? 1 : outcome;
 }
 
-static int apply_entry(struct node_group *g, uint64_t index, const struct wal_entry *e)
+int group_apply_entry(struct node_group *g, uint64_t index, const struct wal_entry *e)
 {
   struct wire_command c;
   if (e->type == RAFT_CONFIGURATION) {
@@ -225,7 +256,7 @@ static bool apply_next(struct node_group *g)
   bool there = wal_entry(gs->wal, g->number, index, &e);
   assert(there);
   (void)there;
-  if (apply_entry(g, index, &e) != 0) {
+  if (group_apply_entry(g, index, &e) != 0) {
     return false;
   }
   g->applied = index;

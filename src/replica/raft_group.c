@@ -230,7 +230,7 @@ struct node_group *node_group_open(struct node *n, const struct node_group_confi
 
 /* ---- start ---- */
 
-static int start_group(struct node_group *g)
+int group_start(struct node_group *g)
 {
   struct groups *gs = g->groups;
   int error = gs->wal == NULL ? storage_open(gs) : 0;
@@ -257,7 +257,7 @@ static int groups_start(struct node *n)
   struct groups *gs = n->groups;
   int error = 0;
   for (size_t i = 0; i < gs->count && error == 0; i++) {
-    error = start_group(gs->list[i]);
+    error = group_start(gs->list[i]);
   }
   return error;
 }
@@ -552,7 +552,7 @@ static void turn_of(struct node_group *g)
   if (gs->node->self == NULL) { /* it starts at init */
     return;
   }
-  if (g->raft == NULL && start_group(g) != 0) {
+  if (g->raft == NULL && group_start(g) != 0) {
     gs->stopped = true;
     node_fail(gs->node);
     return;
@@ -598,6 +598,7 @@ static void groups_time(struct node *n, struct op *op)
   if (n->groups->stopped) {
     return;
   }
+  wal_release_memory(n->groups->wal);
   g->timed_ns = node_now(n);
   if (group_step(g, &(struct raft_event){.type = RAFT_EVENT_TICK}, NULL) == 0) {
     turn_of(g);

@@ -17,6 +17,7 @@
  *   mark.c             entries at which replicas hash their states (mark.h)
  *   verdict.c          compares the hashes
  *   repair.c           replaces a state that differs from the majority's
+ *   replay.c           applies the log of a member that does not run
  *   raft_status.c      status
  *
  * The path of a proposal: node_group_propose() → proposals_turn() → leader_append_proposals(), at the leader → group_step() →
@@ -37,6 +38,7 @@
 #include "replica/mark.h"
 #include "replica/observer.h"
 #include "replica/raft_wire.h"
+#include "replica/replay.h"
 #include "replica/session.h"
 #include "wal/wal.h"
 
@@ -326,6 +328,7 @@ struct groups {
   struct buf finished_bytes;
   struct buf told_bytes; /* values being reported to the service */
 
+  struct replay_step *replayed; /* receives the applied command; NULL = this is no replay */
   struct buf outcome;
   struct buf scratch;
   struct buf state;          /* encoded state, for the observer's hash only */
@@ -346,6 +349,7 @@ struct group_payload {
  * stops. Sets event->now_ns. */
 int group_step(struct node_group *g, struct raft_event *event, const struct group_payload *payload);
 
+int group_start(struct node_group *g); /* 0, or an error that has been logged */
 bool groups_receive(struct node *n, struct slice line, const struct endpoint *from, const struct node_message *message);
 
 /* Requests a turn, at the next node_wake. Only a turn flushes appends, applies and answers: all messages that arrive together share one
@@ -394,18 +398,18 @@ int storage_open(struct groups *gs);
 int storage_recover_group(struct node_group *g); /* creates its core from the log */
 void storage_append(struct node_group *g, const struct raft_storage_append *append, const struct group_payload *payload);
 void storage_append_entry(struct groups *gs, unsigned number, uint8_t type,
-                          struct slice bytes);                           /* appends an entry to a log group that has no Raft core */
-unsigned storage_find_group(const struct groups *gs, struct slice name); /* its number in the log; 0 = none */
+                          struct slice bytes);                       /* appends an entry to a log group that has no Raft core */
+unsigned storage_find_group(const struct wal *w, struct slice name); /* its number in the log; 0 = none */
 void storage_pump(struct groups *gs);
 void storage_tell_capacity(struct node_group *g); /* reports the disk space to its core */
 
 /* ---- raft_rejoin.c ---- */
 
-void rejoin_look(struct groups *gs);                         /* checks whether the recovered log still waits for other members */
-void rejoin_begin(struct groups *gs);                        /* marks everything as lost in a new log that replaces a damaged one */
-bool rejoin_has(const struct groups *gs, struct slice name); /* whether the log marks a group as lost */
-void rejoin_settle(struct groups *gs);                       /* ends the rejoin once all groups are restored */
-void rejoin_warn(struct groups *gs, uint64_t id);            /* logs that another member has lost its log */
+void rejoin_look(struct groups *gs);                     /* checks whether the recovered log still waits for other members */
+void rejoin_begin(struct groups *gs);                    /* marks everything as lost in a new log that replaces a damaged one */
+bool rejoin_has(const struct wal *w, struct slice name); /* whether the log marks a group as lost */
+void rejoin_settle(struct groups *gs);                   /* ends the rejoin once all groups are restored */
+void rejoin_warn(struct groups *gs, uint64_t id);        /* logs that another member has lost its log */
 
 /* ---- raft_send.c ---- */
 
@@ -482,6 +486,7 @@ void admin_replies_finish(struct node_group *g);
 
 /* Applies entries that are committed and durable. Returns whether some are left for a later turn. */
 bool group_apply(struct node_group *g);
+int group_apply_entry(struct node_group *g, uint64_t index, const struct wal_entry *e);
 uint64_t group_outcome(struct node_group *g, uint64_t index,
                        const struct slice *state); /* hash for the observer; state NULL: taken from the service if needed */
 

@@ -24,13 +24,13 @@ static void note(struct groups *gs, uint8_t type, struct slice name)
   storage_append_entry(gs, wal_group(gs->wal, SLICE(LOST_NAME)), type, name);
 }
 
-bool rejoin_has(const struct groups *gs, struct slice name)
+bool rejoin_has(const struct wal *w, struct slice name)
 {
-  unsigned number = storage_find_group(gs, SLICE(LOST_NAME));
+  unsigned number = storage_find_group(w, SLICE(LOST_NAME));
   struct wal_entry entry;
   bool named = false;
   bool lost = false;
-  for (uint64_t i = 1; number != 0 && wal_entry(gs->wal, number, i, &entry); i++) {
+  for (uint64_t i = 1; number != 0 && wal_entry(w, number, i, &entry); i++) {
     bool names = entry.bytes.len > 0 && slice_equal(entry.bytes, name);
     if (names || (entry.bytes.len == 0 && !named)) {
       lost = entry.type == LOST;
@@ -42,7 +42,7 @@ bool rejoin_has(const struct groups *gs, struct slice name)
 
 void rejoin_look(struct groups *gs)
 {
-  gs->rejoining = rejoin_has(gs, SLICE(""));
+  gs->rejoining = rejoin_has(gs->wal, SLICE(""));
   gs->waited_ns = node_now(gs->node);
   if (gs->rejoining) {
     node_log(gs->node, LOG_WARN, "the log was damaged, and not everything has come back from the other members yet");

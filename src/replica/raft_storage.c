@@ -235,7 +235,7 @@ int storage_recover_group(struct node_group *g)
     return ERROR_TOO_LARGE;
   }
   wal_state(gs->wal, g->number, &state);
-  g->log_lost = rejoin_has(gs, buf_slice(&g->name));
+  g->log_lost = rejoin_has(gs->wal, buf_slice(&g->name));
   gs->lost_count += g->log_lost;
   struct raft_recovered recovered = {
       .log_lost = g->log_lost,
@@ -322,12 +322,12 @@ void storage_append(struct node_group *g, const struct raft_storage_append *appe
   wal_append(gs->wal, g->number, &batch);
 }
 
-unsigned storage_find_group(const struct groups *gs, struct slice name)
+unsigned storage_find_group(const struct wal *w, struct slice name)
 {
   unsigned number = 1;
-  struct slice found = wal_group_name(gs->wal, number);
+  struct slice found = wal_group_name(w, number);
   while (found.len > 0 && !slice_equal(found, name)) {
-    found = wal_group_name(gs->wal, ++number);
+    found = wal_group_name(w, ++number);
   }
   return found.len > 0 ? number : 0;
 }

@@ -9,6 +9,7 @@
  *
  *   raft_fetch    {group, mark, least, index, offset}: send the snapshot `index` from `offset` on, or begin one of entry `least` or later
  *   raft_fetched  {group, index, size, offset, chunk}; index 0: the snapshot is being taken */
+#include "base/huge_pages.h"
 #include "node/wire.h"
 #include "replica/raft_internal.h"
 #include "json/iter.h"
@@ -34,16 +35,16 @@ static void record(struct node_group *g, uint64_t mark)
   group_schedule(g);
 }
 
-static uint64_t recorded_mark(const struct node_group *g)
+uint64_t repair_recorded_mark(const struct wal *w, struct slice group)
 {
-  unsigned number = storage_find_group(g->groups, SLICE(RECORD_NAME));
+  unsigned number = storage_find_group(w, SLICE(RECORD_NAME));
   uint64_t last = 0;
   struct wal_entry e;
-  for (uint64_t i = 1; number != 0 && wal_entry(g->groups->wal, number, i, &e); i++) {
+  for (uint64_t i = 1; number != 0 && wal_entry(w, number, i, &e); i++) {
     uint64_t mark;
     const char *end = e.bytes.ptr + e.bytes.len;
     const char *blank = wire_read_digits(e.bytes.ptr, end, &mark);
-    if (blank < end && slice_equal(slice_of(blank + 1, (size_t)(end - blank - 1)), buf_slice(&g->name))) {
+    if (blank < end && slice_equal(slice_of(blank + 1, (size_t)(end - blank - 1)), group)) {
       last = mark;
     }
   }
@@ -94,7 +95,7 @@ void repair_begin(struct node_group *g, uint64_t mark)
 
 void repair_recover(struct node_group *g)
 {
-  uint64_t mark = recorded_mark(g);
+  uint64_t mark = repair_recorded_mark(g->groups->wal, buf_slice(&g->name));
   if (mark != 0) {
     exclude(g, mark);
   }
@@ -249,6 +250,7 @@ const char *repair_on_fetched(struct node_group *g, uint64_t from, struct slice 
     discard(r);
     r->index = index;
     r->size = size;
+    huge_pages_reserve(&r->data, (size_t)size);
   }
   if (index == r->index && size == r->size && offset == r->data.len && bytes->len > 0) {
     buf_append_slice(&r->data, buf_slice(bytes));
