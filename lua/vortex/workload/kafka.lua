@@ -21,11 +21,14 @@ local array = core.array
 
 local ASSIGN_ONE_IN = 64
 local UNSEEN_ONE_IN = 3 -- one in this many assignments includes a key that no client has polled yet
+local UNSEEN_MAX = 64 -- more such keys are assigned once more, and then left to the final reads
 local CRASH_INTERVAL = 30 -- seconds between two crashes of a client
 local CHANCE = 1 << 30
 
 -- The highest offsets of this run that were sent and polled, by key.
 local sent, polled
+-- Set of the keys that may have messages which no client has polled.
+local unseen
 -- Processes with assigned keys.
 local assigned
 -- State for the final reads, by client. `targets`: offsets that it has not reached yet; `process`: its process number; `polled`: whether a
@@ -38,20 +41,26 @@ local function raise(offsets, key, offset)
   end
 end
 
+-- A key whose last message the service has lost stays unseen. If all these were assigned again and again, polls would grow with the run.
 local function keys_to_assign(key, rand)
-  local keys, has = array { key }, { [key] = true }
+  local keys = array { key }
   if rand(UNSEEN_ONE_IN) == 0 then
-    for other, offset in order.sorted_pairs(sent) do
-      if not has[other] and offset > (polled[other] or -1) then
+    for other in order.sorted_pairs(unseen) do
+      if (sent[other] or -1) <= (polled[other] or -1) then
+        unseen[other] = nil
+      elseif other ~= key then
         keys[#keys + 1] = other
       end
+    end
+    if #keys > UNSEEN_MAX then
+      unseen = {}
     end
   end
   return keys
 end
 
 function M.generator(test)
-  sent, polled, assigned, readers = {}, {}, {}, {}
+  sent, polled, unseen, assigned, readers = {}, {}, {}, {}, {}
   local pool = key_pool.new(test)
   local crash_chance = math.min(CHANCE, test.clients / test.rate / CRASH_INTERVAL * CHANCE) // 1
 
@@ -128,6 +137,7 @@ function perform.send(op, ask)
   local key, message = op.value[1][2], op.value[1][3]
   local offset = ask({ type = "send", key = key, msg = message }).offset
   raise(sent, key, offset)
+  unseen[key] = true
   return array { array { "send", key, array { offset, message } } }
 end
 
