@@ -69,3 +69,54 @@ end
 function TestLongRun.test_a_full_workload_is_unknown()
   suite.assert_words(checking("return #('x'):rep(1 << 30) > 0", 2).text, "UNKNOWN: the workload reached its limit of 1024 MiB of memory")
 end
+
+function TestLongRun.test_polls_of_a_lossy_log_do_not_grow_with_the_run()
+  local run = trial.run { script = root .. "tests/campaigns/broken/kafka_not_the_last.lua", status = 1,
+    options = "-w kafka --node-count 1 --concurrency 4 --rate 200 --time-limit 30 --max-writes-per-key 4" }
+  suite.assert_words(run.text, "unseen message")
+  local assigned, all, most = {}, 0, 0
+  for _, event in ipairs(run:lines("history.jsonl", '"assign"')) do
+    if not event.final then
+      most = math.max(most, #event.value)
+      for _, key in ipairs(event.value) do
+        all, assigned[key] = all + (assigned[key] and 0 or 1), true
+      end
+    end
+  end
+  lu.assertTrue(all > 500 and most < all / 3, ("%d of %d keys at once"):format(most, all))
+end
+
+-- A service whose first request runs `turn`.
+local function with_turn(setup, turn, status)
+  return trial.run { options = "-w echo --node-count 1 --time-limit 2 --log-stderr", status = status, source = ([[
+    local vortex, done = require "vortex", false
+    %s
+    vortex.on("echo", function(msg)
+      if not done then
+        done = true
+        print "the turn begins"
+        %s
+        print "the turn ends"
+      end
+      return { echo = msg.body.echo }
+    end)
+  ]]):format(setup, turn) }
+end
+
+function TestLongRun.test_a_run_with_a_long_turn_is_made_once()
+  local run = with_turn("", "for i = 1, 1000000 do local _ = tostring(i / 7) end")
+  for _, text in ipairs { run.stderr_text, run:log "n0" } do
+    lu.assertEquals(select(2, text:gsub("the turn begins", "")), 1, text)
+    lu.assertEquals(select(2, text:gsub("the turn ends", "")), 1, text)
+  end
+end
+
+function TestLongRun.test_a_long_turn_counts_the_instructions_of_older_coroutines()
+  local run = with_turn([[
+    local parts = {}
+    for i = 1, 30 do
+      parts[i] = coroutine.wrap(function() local x = 1 for k = 1, 1000000 do x = (x * 31 + k) % 1000003 end end)
+    end
+  ]], "for _, part in ipairs(parts) do part() end", 1)
+  suite.assert_words(run.text, "100,000,000 instructions")
+end

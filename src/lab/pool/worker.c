@@ -1,20 +1,15 @@
-/* The loop of a worker, and its watchdog. Counting Lua instructions is slow, so a run first goes without: if it makes no progress for a
- * while, the watchdog ends the process, and the pool repeats the run with counting. Only CPU time counts, so a busy machine stops no run.
- */
+/* The loop of a worker, and the bytes of tasks and results on its pipes. */
 #include "lab/pool/worker.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/time.h>
 #include <unistd.h>
 
-#define TICK_US       50000 /* of CPU time */
-#define TICKS_STUCK   2     /* ticks without progress before the run is repeated */
-#define TICKS_ENDLESS 200   /* ten seconds: LAB_TURN_INSTRUCTIONS take much less, so a counted run would have ended */
-#define TEXT_MAX      (UINT64_C(64) << 20)
-#define RESULT_MAGIC  UINT64_C(0x766f727465783031)
+#include "lab/pool/turn_watch.h"
+
+#define TEXT_MAX     (UINT64_C(64) << 20)
+#define RESULT_MAGIC UINT64_C(0x766f727465783031)
 
 struct task_wire {
   uint64_t seed;
@@ -28,38 +23,6 @@ struct result_wire {
   uint64_t magic;
   struct lab_result result;
 };
-
-/* ---- watchdog: state of the SIGPROF handler ---- */
-
-static uint64_t (*volatile watched)(void);  /* progress counter; NULL = no run */
-static volatile uint64_t seen;              /* its last value */
-static volatile int still;                  /* ticks since it changed */
-static volatile int patience = TICKS_STUCK; /* maximum of `still` */
-
-static void on_tick(int signal)
-{
-  (void)signal;
-  uint64_t (*progress)(void) = watched;
-  if (progress == NULL) {
-    return;
-  }
-  uint64_t now = progress();
-  if (now == 0 || now != seen) {
-    seen = now;
-    still = 0;
-  } else if (++still >= patience) {
-    _exit(patience == TICKS_STUCK ? LAB_EXIT_STUCK : LAB_EXIT_ENDLESS);
-  }
-}
-
-static void start_watchdog(void)
-{
-  struct sigaction action = {.sa_handler = on_tick, .sa_flags = SA_RESTART};
-  sigemptyset(&action.sa_mask);
-  sigaction(SIGPROF, &action, NULL);
-  struct itimerval every = {.it_interval = {.tv_usec = TICK_US}, .it_value = {.tv_usec = TICK_US}};
-  setitimer(ITIMER_PROF, &every, NULL);
-}
 
 bool lab_task_apply(const struct lab_task *task, struct lab_config *config, struct lab_scenario *s, struct lab_result *result)
 {
@@ -205,17 +168,14 @@ void lab_worker_serve(const struct lab_worker *w)
 {
   struct lab_task task;
   struct buf texts = {0};
-  if (w->progress != NULL) {
-    start_watchdog();
-  }
   while (next_task(w->tasks_fd, &task, &texts)) {
     struct lab_result result;
     memset(&result, 0, sizeof result); /* it is sent with its padding */
-    still = 0;
-    patience = task.flags & LAB_TASK_EXACT ? TICKS_ENDLESS : TICKS_STUCK;
-    watched = w->progress;
+    if (w->progress != NULL) {
+      turn_watch_begin(w->progress, task.flags & LAB_TASK_EXACT);
+    }
     w->run(w->arg, &task, &result);
-    watched = NULL;
+    turn_watch_end();
     if (!send_result(w->results_fd, &result)) {
       break;
     }

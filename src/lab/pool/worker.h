@@ -43,7 +43,7 @@ struct lab_worker {
   uint64_t (*progress)(void); /* lab_progress; NULL = no watchdog */
 };
 
-/* Exit status of a worker whose run made no progress for 100 ms of CPU time. The pool repeats the run with LAB_TASK_EXACT. */
+/* Exit status of a worker whose run has a turn that may exceed LAB_TURN_INSTRUCTIONS. The pool repeats the run with LAB_TASK_EXACT. */
 #define LAB_EXIT_STUCK 94
 
 /* Exit status of a worker whose run made no progress for ten seconds of CPU time, although it counted instructions: the loop is in a

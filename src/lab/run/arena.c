@@ -6,11 +6,14 @@
  */
 #include "lab/run/arena.h"
 
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 
+#include "base/map.h"
 #include "lab/run/fixed.h"
 
 #ifdef FIXED_ASAN
@@ -46,9 +49,57 @@ struct arena {
   size_t used; /* bytes of all objects, rounded up to their classes */
   void *free_lists[CLASSES];
   struct hole *holes; /* created by arena_trim, sorted by address; their memory is in no free list */
+  struct map threads; /* address of an object -> the lua_State in it */
 };
 
 static struct arena *arenas[FIXED_MAX + 1]; /* NULL until first opened */
+
+/* ---- Lua threads: Lua has no list of them, but tells its allocator the type of each new object ---- */
+
+static size_t thread_bytes; /* of each thread but a state's main one; 0 = not known yet */
+static volatile sig_atomic_t threads_change;
+
+static void set_threads_change(bool begins)
+{
+  atomic_signal_fence(memory_order_seq_cst);
+  threads_change = begins;
+  atomic_signal_fence(memory_order_seq_cst);
+}
+
+static void add_thread(struct arena *a, char *object, size_t size)
+{
+  if (a->threads.len > 0) {
+    thread_bytes = size;
+  }
+  memset(object, 0, size); /* a hook may be set before Lua has filled it */
+  set_threads_change(true);
+  map_put(&a->threads, (uintptr_t)object, object + LUA_EXTRASPACE); /* see lua_getextraspace */
+  set_threads_change(false);
+}
+
+static void remove_thread(struct arena *a, const void *object)
+{
+  if (map_get(&a->threads, (uintptr_t)object) != NULL) {
+    set_threads_change(true);
+    map_remove(&a->threads, (uintptr_t)object);
+    set_threads_change(false);
+  }
+}
+
+size_t arena_each_thread(void (*fn)(lua_State *L))
+{
+  size_t count = 0;
+  for (size_t number = 0; number <= FIXED_MAX && !threads_change; number++) {
+    const struct arena *a = arenas[number];
+    for (size_t i = 0; a != NULL && a->used > 0 && i < a->threads.cap; i++) {
+      if (a->threads.slots[i].value != NULL) {
+        fn(a->threads.slots[i].value);
+        count++;
+      }
+    }
+  }
+  return count;
+}
 
 /* ---- address ranges ---- */
 
@@ -113,6 +164,9 @@ struct arena *arena_open(unsigned number)
 
 void arena_reset(struct arena *a)
 {
+  set_threads_change(true);
+  map_free(&a->threads);
+  set_threads_change(false);
   char *hot = (char *)a + HOT_BYTES;
   if (a->open > hot) {
     /* Frees the pages but keeps the range accessible, which saves an mprotect in the next run. */
@@ -177,32 +231,42 @@ static void *take_from_hole(struct arena *a, size_t bytes)
   return NULL;
 }
 
+/* Takes the first object of a free list that is not empty. */
+static inline void *reuse(struct arena *a, unsigned class, size_t size)
+{
+  void *object = a->free_lists[class];
+  SHOW(object, sizeof(void *));
+  memcpy(&a->free_lists[class], object, sizeof(void *));
+  HIDE(object, sizeof(void *)); /* `size` may be smaller than a pointer */
+  SHOW(object, size);
+  __builtin_prefetch(a->free_lists[class]); /* garbage has mostly left the caches */
+  a->used += class_size(class);
+  return object;
+}
+
 static void *allocate(struct arena *a, size_t size)
 {
   if (size > ARENA_BYTES) {
     return NULL;
   }
   unsigned class = class_of(size);
-  void *object = a->free_lists[class];
-  if (object != NULL) {
-    SHOW(object, sizeof(void *));
-    memcpy(&a->free_lists[class], object, sizeof(void *));
-    HIDE(object, sizeof(void *)); /* `size` may be smaller than a pointer */
-    SHOW(object, size);
-  } else if (a->holes != NULL && (object = take_from_hole(a, class_size(class))) != NULL) {
-    SHOW(object, size);
-  } else if (has_fresh(a, class_size(class))) {
+  if (a->free_lists[class] != NULL) {
+    return reuse(a, class, size);
+  }
+  void *object = take_from_hole(a, class_size(class));
+  if (object == NULL) {
+    if (!has_fresh(a, class_size(class))) {
+      return NULL;
+    }
     object = a->fresh;
     a->fresh += class_size(class);
-    SHOW(object, size);
-  } else {
-    return NULL;
   }
+  SHOW(object, size);
   a->used += class_size(class);
   return object;
 }
 
-static void release(struct arena *a, void *object, size_t size)
+static inline void release(struct arena *a, void *object, size_t size)
 {
   unsigned class = class_of(size);
   a->used -= class_size(class);
@@ -238,13 +302,19 @@ static bool resize_in_place(struct arena *a, char *object, size_t old_size, size
   return true;
 }
 
-void *arena_realloc(void *arg, void *ptr, size_t old_size, size_t new_size)
+static __attribute__((noinline)) void *reallocate(struct arena *a, void *ptr, size_t old_size, size_t new_size)
 {
-  struct arena *a = arg;
   if (ptr == NULL) { /* lua_Alloc: old_size is the type of the object then */
-    return new_size == 0 ? NULL : allocate(a, new_size);
+    void *object = allocate(a, new_size);
+    if (old_size == LUA_TTHREAD && object != NULL) {
+      add_thread(a, object, new_size);
+    }
+    return object;
   }
   if (new_size == 0) {
+    if (old_size == thread_bytes) {
+      remove_thread(a, ptr);
+    }
     release(a, ptr, old_size);
     return NULL;
   }
@@ -263,6 +333,24 @@ void *arena_realloc(void *arg, void *ptr, size_t old_size, size_t new_size)
   memcpy(moved, ptr, old_size < new_size ? old_size : new_size);
   release(a, ptr, old_size);
   return moved;
+}
+
+/* The frequent cases call nothing, so that no registers are saved for them. */
+void *arena_realloc(void *arg, void *ptr, size_t old_size, size_t new_size)
+{
+  struct arena *a = arg;
+  if (ptr == NULL) {
+    if (new_size == 0) {
+      return NULL;
+    }
+    if (new_size <= SMALL_BYTES && old_size != LUA_TTHREAD && a->free_lists[class_of(new_size)] != NULL) {
+      return reuse(a, class_of(new_size), new_size);
+    }
+  } else if (new_size == 0 && old_size <= SMALL_BYTES && old_size != thread_bytes) {
+    release(a, ptr, old_size);
+    return NULL;
+  }
+  return reallocate(a, ptr, old_size, new_size);
 }
 
 /* ---- returning memory to the system ---- */

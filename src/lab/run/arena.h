@@ -31,6 +31,10 @@ void arena_trim(struct arena *a);
 /* Bytes in use. */
 size_t arena_used(const struct arena *a);
 
+/* Calls fn for each Lua thread in all arenas, and returns their number. For signal handlers: fn may only get and set hooks, and if the
+ * signal has interrupted a change of the list, the result is 0. */
+size_t arena_each_thread(void (*fn)(lua_State *L));
+
 /* lua_newstate for script_config.newstate. The hash seed of the state depends only on time() (script_set_fake_time) and on the addresses of
  * the executable and the arena. */
 lua_State *arena_newstate(lua_Alloc f, void *ud);

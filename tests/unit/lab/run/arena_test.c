@@ -108,6 +108,27 @@ TEST(test_objects_keep_their_bytes_and_addresses_repeat)
   assert_true(churn(a, 1, false) == first);
 }
 
+static void expect_no_hook(lua_State *L)
+{
+  assert_true(lua_gethook(L) == NULL && lua_status(L) == LUA_OK);
+}
+
+TEST(the_living_threads_are_known)
+{
+  struct arena *a = arena_open(0);
+  assert_int_equal(arena_each_thread(expect_no_hook), 0);
+  lua_State *L = arena_newstate(arena_realloc, a);
+  for (int i = 0; i < 10; i++) {
+    lua_newthread(L);
+  }
+  assert_int_equal(arena_each_thread(expect_no_hook), 11);
+  lua_settop(L, 3);
+  lua_gc(L, LUA_GCCOLLECT);
+  assert_int_equal(arena_each_thread(expect_no_hook), 4);
+  lua_close(L);
+  assert_int_equal(arena_each_thread(expect_no_hook), 0);
+}
+
 TEST(test_arenas_lie_side_by_side)
 {
   char *first = (char *)arena_open(0);
