@@ -48,10 +48,7 @@ static void write_number(struct slice token, struct buf *out)
 static const char *scan_number(const char *at, const char *end)
 {
   const char *digits = *at == '-' ? at + 1 : at;
-  const char *behind = digits;
-  while (behind < end && json_is_digit(*behind)) {
-    behind++;
-  }
+  const char *behind = json_digits_end(digits, end);
   bool integral = behind == end || (*behind != '.' && (*behind | 0x20) != 'e');
   if (integral && behind - digits <= PLAIN_INTEGER_DIGITS) {
     return *at == '-' && *digits == '0' ? NULL : behind;
@@ -121,6 +118,9 @@ static inline const char *scan_string(const char *at, const char *end, bool *pla
 static inline int compare_bytes(struct slice a, struct slice b)
 {
   size_t len = a.len < b.len ? a.len : b.len;
+  if (len > 0 && a.ptr[0] != b.ptr[0]) {
+    return (unsigned char)a.ptr[0] - (unsigned char)b.ptr[0];
+  }
   int order = len == 0 ? 0 : memcmp(a.ptr, b.ptr, len);
   return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
 }

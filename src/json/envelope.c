@@ -1,9 +1,10 @@
-/* Validates a message and finds its envelope fields in the same pass, since every message takes this path. That is why scan_body and
+/* Validates a message and finds its envelope fields in the same pass. That is why scan_body and
  * scan_message repeat the scanner's loop over objects (json/scan.c) instead of calling it. */
 #include "json/envelope.h"
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "json/compact.h"
 #include "json/inline.h"
 #include "json/read.h"
 
@@ -62,7 +63,7 @@ static void unescape_key(struct key *key, const char *raw, size_t raw_len)
 /* Scans a key, its colon and the white space around it. Returns the first byte of the value.
  *
  * Forced inline in both callers: as a separate function it adds a tenth to the time for an envelope. */
-static inline __attribute__((always_inline)) const char *scan_key(struct json_scanner *s, const char *at, struct key *key)
+static JSON_INLINE const char *scan_key(struct json_scanner *s, const char *at, struct key *key)
 {
   if (at >= s->end || *at != '"') {
     return json_fail(s, at, "expected a key");
@@ -88,18 +89,14 @@ static inline __attribute__((always_inline)) const char *scan_key(struct json_sc
   return json_skip_space(at + 1, s->end);
 }
 
-/* Scans a value. Strings and numbers, the most frequent values here, take a short path. */
 static inline const char *scan_field(struct json_scanner *s, const char *at, int depth, struct field *field)
 {
   field->at = at;
   field->escaped = false;
   if (at < s->end && *at == '"') {
     at = json_scan_string_escaped(s, at, &field->escaped);
-  } else if (at < s->end && json_is_digit(*at)) {
-    bool single = s->end - at > 1 && at[1] == ',';
-    at = single ? at + 1 : json_scan_number(s, at);
   } else {
-    at = json_scan_value(s, at, depth);
+    at = json_scan_inner_value(s, at, depth);
   }
   field->end = at;
   return at;
@@ -338,6 +335,9 @@ static void fill_body(const struct body_fields *fields, struct buf *scratch, str
 int json_envelope_scan(struct slice line, struct buf *scratch, struct json_envelope *out, struct json_error *error)
 {
   buf_clear(scratch);
+  if (json_compact_scan(line, out)) {
+    return 0;
+  }
   const char *text = line.len > 0 ? line.ptr : "";
   struct json_scanner s = {.begin = text, .end = text + line.len};
   struct message_fields fields = {0};

@@ -1,16 +1,20 @@
-/* The innermost loops of scanner, envelope, reader and writer. Private to src/json.
+/* The innermost loops of scanner, envelope, reader and writer. Also for the readers of messages in other modules.
  *
- * Strings are scanned eight bytes at a time. A word is loaded only if all its bytes lie within the range; bit operations then mark the
- * bytes that end a plain run. */
+ * Strings are scanned sixteen bytes at a time with SSE2, else eight. They are loaded only if all lie within the range; bit operations then
+ * mark the bytes that end a plain run. */
 #ifndef VORTEX_JSON_INLINE_H
 #define VORTEX_JSON_INLINE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
 
 #include "json/scan.h"
 
+#define JSON_INLINE    inline __attribute__((always_inline))
 #define JSON_EACH_BYTE UINT64_C(0x0101010101010101)
 #define JSON_HIGH_BITS UINT64_C(0x8080808080808080)
 
@@ -23,15 +27,6 @@ static inline uint64_t json_load_word(const char *at)
   word = __builtin_bswap64(word);
 #endif
   return word;
-}
-
-/* Puts four bytes into the lower half of a word and spaces into the upper half. */
-static inline uint64_t json_half_word(uint32_t half)
-{
-#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
-  half = __builtin_bswap32(half);
-#endif
-  return half | UINT64_C(0x2020202000000000);
 }
 
 /* Sets the high bit of each byte that cannot simply be copied: quote, backslash, control characters, and bytes beyond ASCII.
@@ -57,23 +52,26 @@ static inline bool json_is_special(unsigned char c)
 }
 
 /* The first special byte at or behind `at`, or end. */
-static inline const char *json_plain_end(const char *at, const char *end)
+static JSON_INLINE const char *json_plain_end(const char *at, const char *end)
 {
+#ifdef __SSE2__
+  while (end - at >= 16) {
+    __m128i bytes = _mm_loadu_si128((const void *)at);
+    __m128i special = _mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')), _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+    special = _mm_or_si128(special, _mm_cmplt_epi8(bytes, _mm_set1_epi8(0x20))); /* signed: also bytes beyond ASCII */
+    unsigned marks = (unsigned)_mm_movemask_epi8(special);
+    if (marks != 0) {
+      return at + (unsigned)__builtin_ctz(marks);
+    }
+    at += 16;
+  }
+#endif
   while (end - at >= 8) {
     uint64_t marks = json_special_bytes(json_load_word(at));
     if (marks != 0) {
       return at + json_first_mark(marks);
     }
     at += 8;
-  }
-  if (end - at >= 4) { /* four bytes, as a word whose other half has no special bytes */
-    uint32_t half;
-    memcpy(&half, at, sizeof half);
-    uint64_t marks = json_special_bytes(json_half_word(half));
-    if (marks != 0) {
-      return at + json_first_mark(marks);
-    }
-    at += 4;
   }
   while (at < end && !json_is_special((unsigned char)*at)) {
     at++;
@@ -105,13 +103,19 @@ static inline bool json_is_digit(char c)
   return (unsigned char)(c - '0') < 10;
 }
 
-/* The first byte at or behind `at` that is not a digit, or end. Works on eight bytes at a time without carries between them: a digit is
- * 0x30 to 0x39, and any other byte XOR 0x30 is 10 or more. */
+/* Sets the high bit of each byte that is not a digit, without carries between them: a digit is 0x30 to 0x39, and any other byte XOR 0x30
+ * is 10 or more. */
+static inline uint64_t json_other_than_digits(uint64_t word)
+{
+  uint64_t rest = word ^ (JSON_EACH_BYTE * 0x30);
+  return (((rest & ~JSON_HIGH_BITS) + JSON_EACH_BYTE * 0x76) | rest) & JSON_HIGH_BITS;
+}
+
+/* The first byte at or behind `at` that is not a digit, or end. */
 static inline const char *json_digits_end(const char *at, const char *end)
 {
   while (end - at >= 8) {
-    uint64_t rest = json_load_word(at) ^ (JSON_EACH_BYTE * 0x30);
-    uint64_t marks = (((rest & ~JSON_HIGH_BITS) + JSON_EACH_BYTE * 0x76) | rest) & JSON_HIGH_BITS;
+    uint64_t marks = json_other_than_digits(json_load_word(at));
     if (marks != 0) {
       return at + json_first_mark(marks);
     }
@@ -120,6 +124,25 @@ static inline const char *json_digits_end(const char *at, const char *end)
   while (at < end && json_is_digit(*at)) {
     at++;
   }
+  return at;
+}
+
+/* As json_digits_end; *out is the value of the digits, modulo 2^64. Ids and sessions are long, so eight digits are joined at a time: to
+ * pairs, to fours, to one number. */
+static inline const char *json_read_digits(const char *at, const char *end, uint64_t *out)
+{
+  uint64_t value = 0;
+  while (end - at >= 8 && json_is_digit(at[7]) && json_other_than_digits(json_load_word(at)) == 0) {
+    uint64_t word = json_load_word(at) - JSON_EACH_BYTE * '0';
+    word = (word * 10 + (word >> 8)) & UINT64_C(0x00ff00ff00ff00ff);
+    word = (word * 100 + (word >> 16)) & UINT64_C(0x0000ffff0000ffff);
+    value = value * 100000000 + (uint32_t)(word * 10000 + (word >> 32));
+    at += 8;
+  }
+  for (; at < end && json_is_digit(*at); at++) {
+    value = value * 10 + (uint64_t)(*at - '0');
+  }
+  *out = value;
   return at;
 }
 
@@ -143,6 +166,25 @@ static inline const char *json_scan_string_escaped(struct json_scanner *s, const
     return at + 1;
   }
   return json_scan_string_rest(s, at, escaped);
+}
+
+/* As json_scan_value. The most frequent values need no call: plain strings, and natural numbers before a separator. */
+static JSON_INLINE const char *json_scan_inner_value(struct json_scanner *s, const char *at, int depth)
+{
+  if (s->end - at < 2) {
+    return json_scan_value(s, at, depth);
+  }
+  if (*at == '"') {
+    bool escaped;
+    return json_scan_string_escaped(s, at, &escaped);
+  }
+  if (json_is_digit(*at)) {
+    const char *behind = *at == '0' || !json_is_digit(at[1]) ? at + 1 : json_digits_end(at + 2, s->end);
+    if (behind == s->end || *behind == ',' || *behind == '}' || *behind == ']') {
+      return behind;
+    }
+  }
+  return json_scan_value(s, at, depth);
 }
 
 #endif

@@ -3,6 +3,7 @@
 #include "json/iter.h"
 
 #include "base/assert.h"
+#include "json/inline.h"
 #include "json/read.h"
 #include "json/scan.h"
 
@@ -18,9 +19,9 @@ void json_iter_init(struct json_iter *it, struct slice container)
 static bool next(struct json_iter *it, struct json_scanner *s)
 {
   *s = (struct json_scanner){.begin = it->at, .end = it->end};
-  it->at = json_scan_space(s, it->at);
+  it->at = json_skip_space(it->at, it->end);
   if (it->at < it->end && *it->at == ',') {
-    it->at = json_scan_space(s, it->at + 1);
+    it->at = json_skip_space(it->at + 1, it->end);
   }
   return it->at < it->end && *it->at != '}' && *it->at != ']';
 }
@@ -28,7 +29,7 @@ static bool next(struct json_iter *it, struct json_scanner *s)
 static struct slice value_at(struct json_iter *it, struct json_scanner *s)
 {
   const char *begin = it->at;
-  const char *end = json_scan_value(s, begin, 0);
+  const char *end = json_scan_inner_value(s, begin, 0);
   assert(end != NULL);
   it->at = end;
   return slice_of(begin, (size_t)(end - begin));
@@ -41,11 +42,11 @@ bool json_iter_member(struct json_iter *it, struct slice *raw_key, struct slice 
     return false;
   }
   bool plain;
-  const char *quote = json_string_end(it->at + 1, &plain);
+  const char *quote = json_string_end_within(it->at + 1, it->end, &plain);
   *raw_key = slice_of(it->at + 1, (size_t)(quote - it->at - 1));
-  it->at = json_scan_space(&s, quote + 1);
+  it->at = json_skip_space(quote + 1, it->end);
   assert(*it->at == ':');
-  it->at = json_scan_space(&s, it->at + 1);
+  it->at = json_skip_space(it->at + 1, it->end);
   *value = value_at(it, &s);
   return true;
 }

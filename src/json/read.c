@@ -151,18 +151,7 @@ const char *json_string_end(const char *at, bool *plain)
 
 const char *json_string_end_within(const char *at, const char *end, bool *plain)
 {
-  while (end - at >= 8) {
-    uint64_t word = json_load_word(at);
-    /* Bytes beyond ASCII may be marked by mistake; the loop over single bytes then decides. */
-    uint64_t marks =
-        (((word ^ (JSON_EACH_BYTE * '"')) - JSON_EACH_BYTE) | ((word ^ (JSON_EACH_BYTE * '\\')) - JSON_EACH_BYTE)) & JSON_HIGH_BITS;
-    if (marks != 0) {
-      at += json_first_mark(marks);
-      break;
-    }
-    at += 8;
-  }
-  return json_string_end(at, plain);
+  return json_string_end(json_plain_end(at, end), plain);
 }
 
 static unsigned read_hex4(const char *at)

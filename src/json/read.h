@@ -19,7 +19,7 @@ enum json_number_kind json_read_number(struct slice token, int64_t *integer, dou
 /* Finds the end of a string. `at` is just behind the opening quote; returns the closing quote. *plain: no escapes in between. */
 const char *json_string_end(const char *at, bool *plain);
 
-/* The same, eight bytes at a time. `end` is the end of the surrounding text; nothing behind it is read. */
+/* The same, several bytes at a time. `end` is the end of the surrounding text; nothing behind it is read. */
 const char *json_string_end_within(const char *at, const char *end, bool *plain);
 
 /* Appends the unescaped characters of a string as UTF-8. `raw` is the text between the quotes. An unpaired surrogate escape becomes

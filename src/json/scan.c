@@ -117,8 +117,12 @@ const char *json_scan_number(struct json_scanner *s, const char *at)
   return at;
 }
 
-static const char *scan_word(struct json_scanner *s, const char *at, const char *word)
+static inline const char *scan_word(struct json_scanner *s, const char *at, const char *word)
 {
+  size_t len = strlen(word);
+  if ((size_t)(s->end - at) >= len && memcmp(at, word, len) == 0) {
+    return at + len;
+  }
   for (; *word != '\0'; word++, at++) {
     if (at >= s->end || *at != *word) {
       return json_fail(s, at, UNEXPECTED);
@@ -127,7 +131,7 @@ static const char *scan_word(struct json_scanner *s, const char *at, const char 
   return at;
 }
 
-static const char *scan_object(struct json_scanner *s, const char *at, int depth)
+static __attribute__((noinline)) const char *scan_object(struct json_scanner *s, const char *at, int depth)
 {
   at = json_skip_space(at + 1, s->end);
   if (at < s->end && *at == '}') {
@@ -148,7 +152,7 @@ static const char *scan_object(struct json_scanner *s, const char *at, int depth
         return json_fail(s, at, "expected ':'");
       }
     }
-    at = json_scan_value(s, json_skip_space(at + 1, s->end), depth);
+    at = json_scan_inner_value(s, json_skip_space(at + 1, s->end), depth);
     if (at == NULL) {
       return NULL;
     }
@@ -167,14 +171,14 @@ static const char *scan_object(struct json_scanner *s, const char *at, int depth
   }
 }
 
-static const char *scan_array(struct json_scanner *s, const char *at, int depth)
+static __attribute__((noinline)) const char *scan_array(struct json_scanner *s, const char *at, int depth)
 {
   at = json_skip_space(at + 1, s->end);
   if (at < s->end && *at == ']') {
     return at + 1;
   }
   for (;;) {
-    at = json_scan_value(s, at, depth);
+    at = json_scan_inner_value(s, at, depth);
     if (at == NULL) {
       return NULL;
     }
@@ -193,6 +197,7 @@ static const char *scan_array(struct json_scanner *s, const char *at, int depth)
   }
 }
 
+/* Containers are scanned out of line, so that no registers are saved for other values. */
 const char *json_scan_value(struct json_scanner *s, const char *at, int depth)
 {
   if (at >= s->end) {

@@ -77,7 +77,7 @@ static bool write_rest(struct buf *out, const char *at, const char *end)
   return true;
 }
 
-int json_write_string(struct buf *out, struct slice text)
+static __attribute__((noinline)) int write_any_string(struct buf *out, struct slice text)
 {
   size_t before = out->len;
   const char *begin = text.len > 0 ? text.ptr : "";
@@ -96,39 +96,95 @@ int json_write_string(struct buf *out, struct slice text)
   return 0;
 }
 
+/* Copies 1 to 16 bytes as parts that may overlap. Returns whether all are plain. */
+static inline bool copy_short(char *to, const char *from, size_t len)
+{
+  if (len > 8) {
+    memcpy(to, from, 8);
+    memcpy(to + len - 8, from + len - 8, 8);
+    return (json_special_bytes(json_load_word(from)) | json_special_bytes(json_load_word(from + len - 8))) == 0;
+  }
+  if (len >= 4) {
+    uint32_t first, last;
+    memcpy(&first, from, 4);
+    memcpy(&last, from + len - 4, 4);
+    memcpy(to, &first, 4);
+    memcpy(to + len - 4, &last, 4);
+    return json_special_bytes((uint64_t)last << 32 | first) == 0;
+  }
+  uint64_t first = (unsigned char)(to[0] = from[0]);
+  uint64_t middle = (unsigned char)(to[len / 2] = from[len / 2]);
+  uint64_t last = (unsigned char)(to[len - 1] = from[len - 1]);
+  return (json_special_bytes(last << 16 | middle << 8 | first) & 0xffffff) == 0;
+}
+
+/* Most strings are short names, and need no call. */
+int json_write_string(struct buf *out, struct slice text)
+{
+  if (text.len >= 1 && text.len <= 16 && out->cap - out->len >= text.len + 2) {
+    char *to = out->data + out->len;
+    if (copy_short(to + 1, text.ptr, text.len)) {
+      to[0] = to[text.len + 1] = '"';
+      out->len += text.len + 2;
+      return 0;
+    }
+  }
+  return write_any_string(out, text);
+}
+
 /* Writes the digits of `value` so that the last one is just before `end`; returns the first. */
 static char *put_digits_before(char *end, uint64_t value)
 {
-  static const char pairs[] = "0001020304050607080910111213141516171819202122232425262728293031323334353637383940414243444546474849"
-                              "5051525354555657585960616263646566676869707172737475767778798081828384858687888990919293949596979899";
-  while (value >= 100) {
-    end -= 2;
-    memcpy(end, pairs + value % 100 * 2, 2);
-    value /= 100;
-  }
-  if (value >= 10) {
-    end -= 2;
-    memcpy(end, pairs + value * 2, 2);
-  } else {
-    *--end = (char)('0' + value);
-  }
+  do {
+    *--end = (char)('0' + value % 10);
+    value /= 10;
+  } while (value > 0);
   return end;
+}
+
+/* The eight digits of a value below 10^8, one in each byte, the first in the lowest. Splits it into fours, pairs and digits; the
+ * multiplications divide all parts by 100 and by 10 at once. */
+static inline uint64_t eight_digits(uint32_t value)
+{
+  uint64_t fours = value / 10000 | (uint64_t)(value % 10000) << 32;
+  uint64_t hundreds = (fours * 10486 >> 20) & UINT64_C(0x0000007f0000007f);
+  uint64_t pairs = hundreds | (fours - hundreds * 100) << 16;
+  uint64_t tens = (pairs * 103 >> 10) & UINT64_C(0x000f000f000f000f);
+  return tens | (pairs - tens * 10) << 8;
+}
+
+/* Writes a value below 10^8, and up to seven bytes behind it. `first`: without leading zeros; then it is not 0. */
+static inline char *put_group(char *to, uint64_t value, bool first)
+{
+  uint64_t digits = eight_digits((uint32_t)value);
+  size_t zeros = first ? json_first_mark(digits) : 0;
+  digits = (digits >> 8 * zeros) + JSON_EACH_BYTE * '0';
+#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
+  digits = __builtin_bswap64(digits);
+#endif
+  memcpy(to, &digits, sizeof digits);
+  return to + 8 - zeros;
 }
 
 void json_write_integer(struct buf *out, int64_t value)
 {
-  if (value >= 0 && value < 10) {
-    buf_append_char(out, (char)('0' + value));
-    return;
-  }
-  char text[2 * NUMBER_SIZE_MAX] = {0};
-  char *end = text + NUMBER_SIZE_MAX;
-  char *begin = put_digits_before(end, value < 0 ? 0 - (uint64_t)value : (uint64_t)value);
+  const uint64_t group = 100000000;
+  char *to = buf_reserve(out, NUMBER_SIZE_MAX);
+  uint64_t n = (uint64_t)value;
   if (value < 0) {
-    *--begin = '-';
+    *to++ = '-';
+    n = 0 - n;
   }
-  memcpy(buf_reserve(out, NUMBER_SIZE_MAX), begin, NUMBER_SIZE_MAX); /* more than needed: a constant length needs no call */
-  out->len += (size_t)(end - begin);
+  if (n < 10) {
+    *to++ = (char)('0' + n);
+  } else if (n < group) {
+    to = put_group(to, n, true);
+  } else if (n < group * group) {
+    to = put_group(put_group(to, n / group, true), n % group, false);
+  } else {
+    to = put_group(put_group(put_group(to, n / group / group, true), n / group % group, false), n % group, false);
+  }
+  out->len = (size_t)(to - out->data);
 }
 
 /* A positive decimal number d1.d2d3… * 10^exponent, without trailing zeros. */

@@ -5,6 +5,7 @@
 #include "base/encoding.h"
 #include "base/memory.h"
 #include "node/internal.h"
+#include "node/wire.h"
 #include "json/iter.h"
 #include "json/read.h"
 
@@ -277,15 +278,10 @@ static void defer_request(struct node *n, struct slice line, const struct node_m
   n->waiting_bytes += line.len;
 }
 
+/* Only plain digits can be one of our ids. The scanner has refused leading zeros. */
 static bool read_id(struct slice token, uint64_t *id)
 {
-  int64_t integer;
-  double real;
-  if (json_read_number(token, &integer, &real) != JSON_INTEGER || integer < 0) {
-    return false;
-  }
-  *id = (uint64_t)integer;
-  return json_token_is(token, *id);
+  return wire_read_digits(token.ptr, token.ptr + token.len, id) == token.ptr + token.len;
 }
 
 /* Handles a reply to an RPC of this node. False: the id is not one of its RPCs, so the message goes to the service. */

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "json/inline.h"
 #include "json/read.h"
 #include "json/write.h"
 
@@ -24,12 +25,7 @@ static inline void wire_write_field(struct buf *out, const char *before, uint64_
 /* Reads the digits of an integer. Returns the position after them, or `at` if there are none or more than 18. */
 static inline const char *wire_read_digits(const char *at, const char *end, uint64_t *out)
 {
-  uint64_t value = 0;
-  const char *digit = at;
-  for (; digit < end && (unsigned char)(*digit - '0') < 10; digit++) {
-    value = value * 10 + (uint64_t)(*digit - '0');
-  }
-  *out = value;
+  const char *digit = json_read_digits(at, end, out);
   return digit - at <= 18 ? digit : at;
 }
 

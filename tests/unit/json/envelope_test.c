@@ -7,6 +7,7 @@
 #include "base/prng.h"
 #include "guarded.h"
 #include "test.h"
+#include "json/compact.h"
 
 static struct guarded guard;
 static struct buf scratch;
@@ -37,6 +38,33 @@ TEST(the_fields_are_found)
   expect_slice(envelope.msg_id, "1");
   expect_slice(envelope.in_reply_to, "");
   assert_int_equal(scratch.len, 0);
+}
+
+/* A blank before a line keeps it from the short cut. */
+TEST(the_compact_form_means_what_the_general_one_means)
+{
+  static const char whole[] = " {\"id\":10,\"src\":\"c2\",\"dest\":\"n\",\"body\":{\"type\":\"a\",\"t\":[0,{\"type\":1}],\"msg_id\":10,"
+                              "\"type\":\"b\",\"in_reply_to\":1234567890,\"msg_id\":0,\"m\":\"x\",\"i\":17}}";
+  static const char bytes[] = "\"\\{}[]:, 01-.et\n\xc3";
+  struct prng p;
+  prng_init(&p, 1);
+  int taken = 0;
+  for (int i = 0; i < 200000; i++) {
+    char line[sizeof whole];
+    memcpy(line, whole, sizeof whole);
+    line[1 + prng_below(&p, sizeof whole - 2)] = bytes[prng_below(&p, sizeof bytes - 1)];
+    char *gap = line + 1 + prng_below(&p, sizeof whole - 2);
+    char *rest = gap + prng_below(&p, i % 2 == 0 ? 2 : strlen(gap));
+    memmove(gap, rest, strlen(rest) + 1);
+    struct slice text = guarded_place(&guard, slice_of(line, strlen(line)));
+    struct json_envelope compact;
+    if (json_compact_scan(slice_of(text.ptr + 1, text.len - 1), &compact)) {
+      taken++;
+      assert_int_equal(json_envelope_scan(text, &scratch, &envelope, &error), 0);
+      assert_memory_equal(&compact, &envelope, sizeof compact);
+    }
+  }
+  assert_true(taken > 10000);
 }
 
 TEST(white_space_is_allowed_wherever_json_allows_it)

@@ -40,6 +40,23 @@ TEST(integers_are_written)
   }
 }
 
+TEST(a_short_string_is_written_alike_with_and_without_room)
+{
+  for (size_t len = 1; len <= 18; len++) {
+    for (size_t i = 0; i < len * 256; i++) {
+      char text[] = "abcdefghijklmnopqr";
+      text[i / 256] = (char)i;
+      struct buf empty = {0};
+      struct buf roomy = {0};
+      buf_reserve(&roomy, 64);
+      assert_int_equal(json_write_string(&roomy, slice_of(text, len)), json_write_string(&empty, slice_of(text, len)));
+      assert_true(slice_equal(buf_slice(&roomy), buf_slice(&empty)));
+      buf_free(&empty);
+      buf_free(&roomy);
+    }
+  }
+}
+
 TEST(doubles_have_one_form)
 {
   expect_double(0.0, "0");
