@@ -3,6 +3,8 @@ local core = require "vortex.core"
 
 local M = {}
 
+local type, pcall = type, pcall
+
 local UNAVAILABLE = 11
 
 ---@class vortex.RpcAllOptions: vortex.RpcOptions
@@ -57,7 +59,7 @@ function M.try_rpc_all(dests, body, opts)
   local mistake -- a request that could not be sent is the caller's mistake, and raises there
 
   local function ask(dest)
-    local sent, reply, err = pcall(core.try_rpc, dest, body, opts and { timeout = opts.timeout })
+    local sent, reply, err = pcall(core.try_rpc, dest, body, opts)
     if not sent and settled then
       core.log("error", ("rpc_all: %s"):format(reply)) -- the caller has returned already
       return
@@ -81,8 +83,8 @@ function M.try_rpc_all(dests, body, opts)
     end
   end
 
-  for _, dest in ipairs(dests) do
-    core.spawn(ask, dest)
+  for i = 1, #dests do
+    core.spawn(ask, dests[i])
   end
   if not settled then
     waiting = true

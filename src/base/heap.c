@@ -20,9 +20,10 @@ void heap_free(struct heap *h)
   *h = (struct heap){0};
 }
 
+/* Without a branch, which the processor could not predict. */
 static bool before(const struct heap_entry *a, const struct heap_entry *b)
 {
-  return a->deadline != b->deadline ? a->deadline < b->deadline : a->sequence < b->sequence;
+  return (a->deadline < b->deadline) | ((a->deadline == b->deadline) & (a->sequence < b->sequence));
 }
 
 static void put(struct heap *h, size_t at, struct heap_entry *e)

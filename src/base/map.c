@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/mix.h"
 
 enum {
   CAP_MIN = 16
@@ -38,12 +39,7 @@ static uint64_t hash_bytes(struct slice key)
     memcpy(&word, at, 8);
     h = mix(h ^ word);
   }
-  if (left > 0) {
-    uint64_t word = 0;
-    memcpy(&word, at, left);
-    h = mix(h ^ word);
-  }
-  return h;
+  return left > 0 ? mix(h ^ mix_short_word(at, left)) : h;
 }
 
 /* Whether the key at `at` with home `home` may move back into the gap: its home does not lie between the two (cyclically). */
@@ -141,7 +137,7 @@ void dict_free(struct dict *d)
   *d = (struct dict){0};
 }
 
-static size_t dict_find(const struct dict *d, struct slice key, uint64_t hash)
+static inline size_t dict_find(const struct dict *d, struct slice key, uint64_t hash)
 {
   size_t mask = d->cap - 1;
   size_t i = hash & mask;

@@ -23,6 +23,26 @@ static inline uint64_t mix_pair(uint64_t a, uint64_t b)
   return mix_word(a ^ mix_word(b));
 }
 
+/* Up to seven bytes as a word, as memcpy puts them into a zero. That would stall the processor: it cannot pass narrow stores on to a wide
+ * load. */
+static inline uint64_t mix_short_word(const char *p, size_t n)
+{
+#if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
+  const unsigned char *u = (const unsigned char *)p;
+  if (n < 4) {
+    return n == 0 ? 0 : u[0] | (uint64_t)u[n / 2] << 8 * (n / 2) | (uint64_t)u[n - 1] << 8 * (n - 1);
+  }
+  uint32_t first, last;
+  memcpy(&first, p, 4);
+  memcpy(&last, p + n - 4, 4);
+  return first | (uint64_t)last << 8 * (n - 4);
+#else
+  uint64_t word = 0;
+  memcpy(&word, n > 0 ? p : "", n);
+  return word;
+#endif
+}
+
 /* Mixes bytes into a hash, eight at a time. */
 static inline uint64_t mix_bytes(uint64_t hash, struct slice bytes)
 {
@@ -34,11 +54,7 @@ static inline uint64_t mix_bytes(uint64_t hash, struct slice bytes)
     hash = (hash ^ word) * UINT64_C(0x9fb21c651e98df25);
     hash ^= hash >> 32;
   }
-  word = 0;
-  if (n > 0) {
-    memcpy(&word, p, n);
-  }
-  return mix_word(hash ^ word ^ (uint64_t)bytes.len << 56);
+  return mix_word(hash ^ mix_short_word(p, n) ^ (uint64_t)bytes.len << 56);
 }
 
 #endif

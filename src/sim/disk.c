@@ -242,6 +242,9 @@ static size_t without_zeroes(struct slice bytes)
   while (n >= sizeof zeroes && memcmp(bytes.ptr + n - sizeof zeroes, zeroes, sizeof zeroes) == 0) {
     n -= sizeof zeroes;
   }
+  while (n >= 8 && memcmp(bytes.ptr + n - 8, zeroes, 8) == 0) {
+    n -= 8;
+  }
   while (n > 0 && bytes.ptr[n - 1] == 0) {
     n--;
   }

@@ -269,6 +269,11 @@ static uint32_t larger(uint32_t a, uint32_t b)
   return a > b ? a : b;
 }
 
+static bool happens(uint64_t key, enum draw what, uint32_t ppm)
+{
+  return ppm > 0 && random_chance(mix_pair(key, what), ppm);
+}
+
 /* The key for the second copy of a message. */
 static uint64_t copy_key(uint64_t key)
 {
@@ -282,11 +287,11 @@ static struct sim_delivery draw_delivery(const struct sim *sim, const struct sim
   if (from->kind == SIM_NODE && to->kind == SIM_NODE) {
     const struct sim_link *a = &sim->net.links[from->index];
     const struct sim_link *b = &sim->net.links[to->index];
-    delivery.lost = random_chance(mix_pair(key, DRAW_LOSS), larger(a->loss_ppm, b->loss_ppm));
+    delivery.lost = happens(key, DRAW_LOSS, larger(a->loss_ppm, b->loss_ppm));
     if (delivery.lost) {
       return delivery;
     }
-    delivery.copied = random_chance(mix_pair(key, DRAW_COPY), larger(a->duplicate_ppm, b->duplicate_ppm));
+    delivery.copied = happens(key, DRAW_COPY, larger(a->duplicate_ppm, b->duplicate_ppm));
   }
   delivery.delay_ns = draw_delay(sim, from, to, key);
   if (delivery.copied) {

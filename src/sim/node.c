@@ -76,6 +76,7 @@ struct sim_node {
   int64_t wall_offset_ns;
 
   struct sim_event *wake;
+  uint64_t wake_key;  /* of this node and incarnation */
   uint64_t wake_ns;   /* time of the posted wake-up, in world time */
   uint64_t woke_ns;   /* time of the last wake-up */
   uint64_t wanted_ns; /* wake-up requested by the node, in world time; UINT64_MAX = none */
@@ -122,7 +123,7 @@ static const struct sim_service node_service = {
 /* Converts a duration to a clock with this drift. */
 static int64_t drifted(int64_t ns, int64_t ppm)
 {
-  return ns + ns / 1000000 * ppm + ns % 1000000 * ppm / 1000000;
+  return ppm == 0 ? ns : ns + ns / 1000000 * ppm + ns % 1000000 * ppm / 1000000;
 }
 
 static uint64_t local_now(const struct sim_node *sn)
@@ -140,6 +141,9 @@ static uint64_t world_time(const struct sim_node *sn, uint64_t local_ns)
   uint64_t left = local_ns - now;
   if (left > UINT64_C(1) << 53) { /* over a hundred days: longer than any run */
     return UINT64_MAX;
+  }
+  if (sn->drift_ppm == 0) { /* saves the divisions */
+    return sn->sim->now_ns + left + 1;
   }
   int64_t per = 1000000 + sn->drift_ppm;
   return sn->sim->now_ns + left / (uint64_t)per * 1000000 + left % (uint64_t)per * 1000000 / (uint64_t)per + 1;
@@ -257,8 +261,7 @@ static void post_wake(struct sim_node *sn)
   }
   uint64_t soonest = sn->woke_ns + WAKE_COST_NS;
   sn->wake_ns = sn->wanted_ns > soonest ? sn->wanted_ns : soonest;
-  uint64_t key = mix_pair(sim_random_of(sn->sim, CAUSE_WAKE, sn->endpoint.index, sn->incarnation), sn->wake_ns);
-  sn->wake = sim_post_key(sn->sim, sn->wake_ns, key, wake, sn, NULL);
+  sn->wake = sim_post_key(sn->sim, sn->wake_ns, mix_pair(sn->wake_key, sn->wake_ns), wake, sn, NULL);
 }
 
 static void cancel(struct sim_node *sn, struct sim_event **event)
@@ -464,6 +467,7 @@ void sim_node_start(struct sim_node *sn)
     return;
   }
   sn->incarnation++;
+  sn->wake_key = sim_random_of(sn->sim, CAUSE_WAKE, sn->endpoint.index, sn->incarnation);
   draw_clock(sn);
   sn->broken = false;
   sn->disk_failures = sim_disk_failures(sn->disk);

@@ -127,7 +127,10 @@ end
 -- Appends an event. The rare fields are not in the constructor, where they would double the size of every event.
 local function record(op, process, kind, value, err)
   local event = { index = length, time = now(), process = process, type = kind, f = op.f, value = value }
-  event.error, event.final, event.probe, event.leaves = err, op.final, op.probe, op.leaves
+  local final, probe, leaves = op.final, op.probe, op.leaves
+  if err ~= nil or final ~= nil or probe ~= nil or leaves ~= nil then
+    event.error, event.final, event.probe, event.leaves = err, final, probe, leaves
+  end
   length = length + 1
   history[length] = event
   return event
