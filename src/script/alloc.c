@@ -54,7 +54,9 @@ void *script_alloc_realloc(void *arg, void *ptr, size_t old_size, size_t new_siz
 
 #else
 
-static void *large(void *ptr, size_t size)
+#define OUT_OF_LINE __attribute__((noinline)) /* so that the frequent cases save no registers */
+
+static OUT_OF_LINE void *large(void *ptr, size_t size)
 {
   void *grown = realloc(ptr, size);
   if (grown == NULL) {
@@ -63,7 +65,7 @@ static void *large(void *ptr, size_t size)
   return grown;
 }
 
-static void *refill(struct script_alloc *a, size_t size)
+static OUT_OF_LINE void *refill(struct script_alloc *a, size_t size)
 {
   if (a->fresh_bytes < size) {
     struct alloc_chunk *chunk = large(NULL, sizeof *chunk + CHUNK_BYTES);
@@ -91,6 +93,7 @@ static inline void *small_alloc(struct script_alloc *a, size_t size)
     return refill(a, (class + 1) * ALLOC_GRAIN_BYTES);
   }
   memcpy(&a->free_lists[class], object, sizeof(void *));
+  __builtin_prefetch(a->free_lists[class]); /* garbage has mostly left the caches */
   return object;
 }
 
@@ -101,23 +104,8 @@ static inline void small_free(struct script_alloc *a, void *object, size_t size)
   a->free_lists[class] = object;
 }
 
-void *script_alloc_realloc(void *arg, void *ptr, size_t old_size, size_t new_size)
+static OUT_OF_LINE void *resize(struct script_alloc *a, void *ptr, size_t old_size, size_t new_size)
 {
-  struct script_alloc *a = arg;
-  if (ptr == NULL) { /* old_size is then an object type, not a size (Lua manual, lua_Alloc) */
-    if (new_size == 0) {
-      return NULL;
-    }
-    return new_size <= ALLOC_SMALL_BYTES ? small_alloc(a, new_size) : large(NULL, new_size);
-  }
-  if (new_size == 0) {
-    if (old_size <= ALLOC_SMALL_BYTES) {
-      small_free(a, ptr, old_size);
-    } else {
-      free(ptr);
-    }
-    return NULL;
-  }
   if (old_size > ALLOC_SMALL_BYTES && new_size > ALLOC_SMALL_BYTES) {
     return large(ptr, new_size);
   }
@@ -132,6 +120,31 @@ void *script_alloc_realloc(void *arg, void *ptr, size_t old_size, size_t new_siz
     free(ptr);
   }
   return moved;
+}
+
+static OUT_OF_LINE void *large_free(void *ptr)
+{
+  free(ptr);
+  return NULL;
+}
+
+void *script_alloc_realloc(void *arg, void *ptr, size_t old_size, size_t new_size)
+{
+  struct script_alloc *a = arg;
+  if (ptr == NULL) { /* old_size is then an object type, not a size (Lua manual, lua_Alloc) */
+    if (new_size == 0) {
+      return NULL;
+    }
+    return new_size <= ALLOC_SMALL_BYTES ? small_alloc(a, new_size) : large(NULL, new_size);
+  }
+  if (new_size > 0) {
+    return resize(a, ptr, old_size, new_size);
+  }
+  if (old_size > ALLOC_SMALL_BYTES) {
+    return large_free(ptr);
+  }
+  small_free(a, ptr, old_size);
+  return NULL;
 }
 
 #endif
