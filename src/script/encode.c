@@ -7,6 +7,7 @@
 
 #include "script/codec.h"
 #include "script/internal.h"
+#include "script/map.h"
 #include "json/scan.h"
 #include "json/write.h"
 
@@ -112,6 +113,9 @@ static int number(struct encoder *e, int index)
 
 static int unencodable(struct encoder *e, int index)
 {
+  if (script_map_of(e->L, index) != NULL) {
+    return fail(e, "a vortex.map cannot be encoded (copy what is needed into a table)");
+  }
   switch (lua_type(e->L, index)) {
   case LUA_TFUNCTION:
     return fail(e, "a function cannot be encoded");
