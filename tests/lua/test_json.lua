@@ -16,6 +16,21 @@ function TestJson:test_integers_are_exact()
   lu.assertEquals(encode(decode "18446744073709551616"), "1.8446744073709552e19")
 end
 
+-- Many more names than the decoder's cache has places, in objects of more than one batch.
+function TestJson:test_the_last_of_equal_keys_counts()
+  math.randomseed(1)
+  for round = 1, 300 do
+    local members, expected = {}, {}
+    for i = 1, math.random(round % 2 == 0 and 5 or 80) do
+      local first, rest = math.random(97, 100 + round % 20), ("e"):rep(math.random(0, round % 19))
+      members[i] = (math.random(20) == 1 and '"\\u%04x%s":%d' or '"%c%s":%d'):format(first, rest, i)
+      expected[string.char(first) .. rest] = i
+    end
+    lu.assertEquals(decode("{" .. table.concat(members, ",") .. "}"), expected)
+    collectgarbage "step"
+  end
+end
+
 function TestJson:test_doubles()
   lu.assertEquals(encode(3.0), "3")
   lu.assertEquals(encode(0.1), "0.1")
