@@ -4,14 +4,15 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <unistd.h>
+
+#define PAGE_BYTES 4096 /* a mapping of malloc begins just before its block, so this finds it with larger pages, too */
 
 /* Rounded outwards: advice for a part would split the mapping, which realloc() could not move any more. */
 void *huge_pages_advise(void *memory, size_t size)
 {
 #ifdef MADV_HUGEPAGE
   if (size >= HUGE_PAGES_MIN_BYTES) {
-    size_t before = (uintptr_t)memory % (uintptr_t)sysconf(_SC_PAGESIZE);
+    size_t before = (uintptr_t)memory % PAGE_BYTES;
     (void)madvise((char *)memory - before, size + before, MADV_HUGEPAGE);
   }
 #endif
