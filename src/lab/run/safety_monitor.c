@@ -30,6 +30,7 @@ struct group {
   struct raft_safety *watch;
   struct map sessions;
   struct session *first;
+  struct map replicas; /* the struct node_group of each running member, by id */
   size_t name_len;
   char name[];
 };
@@ -48,6 +49,8 @@ struct safety_monitor {
   unsigned node_count;
   struct buf failure;
   const char *advice;
+  uint64_t index;                 /* of the last entry or snapshot that was compared */
+  struct difference **difference; /* NULL = nobody asks for an explanation */
   void (*failed)(void *arg);
   void *arg;
 };
@@ -65,6 +68,7 @@ static struct group *need_group(struct safety_monitor *w, struct slice name)
   struct group *g = memory_must(calloc(1, sizeof *g + name.len + 1));
   g->watch = raft_safety_new();
   map_init(&g->sessions);
+  map_init(&g->replicas);
   g->name_len = name.len;
   memcpy(g->name, name.ptr, name.len);
   w->group_count++;
@@ -81,6 +85,7 @@ static void free_group(struct group *g)
     free(s);
   }
   map_free(&g->sessions);
+  map_free(&g->replicas);
   raft_safety_free(g->watch);
   free(g);
 }
@@ -126,6 +131,10 @@ static void note_failure(struct safety_monitor *w, const struct group *g, const 
   buf_printf(&w->failure, "raft: group %s: ", g->name);
   append_named(w, text, &w->failure);
   w->advice = advice_of(text);
+  if (w->advice != NULL && w->difference != NULL && *w->difference == NULL) {
+    uint64_t first = w->index > SAFETY_MONITOR_STATE_EVERY ? w->index - SAFETY_MONITOR_STATE_EVERY : 1;
+    *w->difference = difference_new(slice_of(g->name, g->name_len), first, w->index);
+  }
   w->failed(w->arg);
 }
 
@@ -145,6 +154,9 @@ static void on_started(void *self, struct slice group, const struct raft *r, con
   struct safety_monitor *w = self;
   struct group *g = need_group(w, group);
   sim_trace_mix(w->sim, mix_pair(id, recovered->term) ^ recovered->count);
+  if (arg != NULL) {
+    map_put(&g->replicas, id, arg);
+  }
   raft_safety_started(g->watch, r, recovered, id, hash, arg);
   look(w, g);
 }
@@ -172,6 +184,7 @@ static void on_applied(void *self, struct slice group, uint64_t id, uint64_t ind
   struct safety_monitor *w = self;
   struct group *g = need_group(w, group);
   sim_trace_mix(w->sim, mix_pair(mix_pair(id, index), outcome));
+  w->index = index;
   raft_safety_applied(g->watch, id, index, term, outcome);
   look(w, g);
 }
@@ -181,6 +194,7 @@ static void on_restored(void *self, struct slice group, uint64_t id, uint64_t in
   struct safety_monitor *w = self;
   struct group *g = need_group(w, group);
   sim_trace_mix(w->sim, mix_pair(mix_pair(id, index), outcome));
+  w->index = index;
   raft_safety_restored(g->watch, id, index, outcome);
   look(w, g);
 }
@@ -189,6 +203,7 @@ static void on_ended(void *self, struct slice group, uint64_t id)
 {
   struct safety_monitor *w = self;
   struct group *g = need_group(w, group);
+  map_remove(&g->replicas, id);
   raft_safety_ended(g->watch, id);
   look(w, g);
 }
@@ -283,6 +298,49 @@ static void on_denied(void *self, struct slice group, uint64_t id, uint64_t sess
     note_denied(w, g, id, s, sequence, *known);
   }
   *known = DENIED;
+}
+
+/* ---- replicas that differ ---- */
+
+static void on_command(void *self, struct slice group, uint64_t id, const struct observer_command *command)
+{
+  const struct safety_monitor *w = self;
+  difference_watch(*w->difference, group, w->nodes[node_of(w, id)].name, command);
+}
+
+void safety_monitor_examine(struct safety_monitor *w, struct difference **difference)
+{
+  w->difference = difference;
+  w->hooks.command = *difference != NULL ? on_command : NULL;
+}
+
+/* Compares each replica with the one before it that has applied as much. */
+static void compare_states(struct safety_monitor *w, const struct group *g)
+{
+  uint64_t *hashes = memory_zeroed(w->node_count, sizeof *hashes);
+  struct map by_index;
+  map_init(&by_index);
+  for (unsigned i = 0; i < w->node_count && w->failure.len == 0; i++) {
+    struct node_group *replica = map_get(&g->replicas, w->nodes[i].id);
+    w->index = replica != NULL ? observer_applied(replica) : 0;
+    hashes[i] = w->index > 0 ? observer_state_hash(replica) : 0;
+    const uint64_t *other = hashes[i] != 0 ? map_put(&by_index, w->index, &hashes[i]) : NULL;
+    if (other != NULL && *other != hashes[i]) {
+      char text[160];
+      snprintf(text, sizeof text, "member %s, index %" PRIu64 ": ends with another state than elsewhere (state machine safety)",
+               w->nodes[i].name, w->index);
+      note_failure(w, g, text);
+    }
+  }
+  map_free(&by_index);
+  free(hashes);
+}
+
+void safety_monitor_finish(struct safety_monitor *w)
+{
+  for (const struct group *g = w->groups; g != NULL; g = g->next) {
+    compare_states(w, g);
+  }
 }
 
 /* ---- the whole ---- */

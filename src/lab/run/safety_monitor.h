@@ -4,6 +4,7 @@
 #define VORTEX_LAB_RUN_SAFETY_MONITOR_H
 
 #include "base/buf.h"
+#include "lab/run/difference.h"
 #include "raft/safety.h"
 #include "replica/observer.h"
 #include "sim/nemesis.h"
@@ -33,6 +34,12 @@ unsigned safety_monitor_leader(const struct safety_monitor *w, uint64_t word);
 
 /* Whether every group survives the loss of any one disk (raft_safety_survives_disk_loss). */
 bool safety_monitor_spares_one(const struct safety_monitor *w);
+
+/* If *difference is NULL, it is created when replicas differ; the caller owns it. Otherwise this run repeats that one, and fills it. */
+void safety_monitor_examine(struct safety_monitor *w, struct difference **difference);
+
+/* Compares the states of the running replicas, at the end of a run. */
+void safety_monitor_finish(struct safety_monitor *w);
 
 /* Description of the first violation, one line. Empty = none. */
 struct slice safety_monitor_failure(const struct safety_monitor *w);
