@@ -40,6 +40,7 @@
   X(X509_get_extension_flags)                                                                                                              \
   X(X509_check_host)                                                                                                                       \
   X(X509_check_ip_asc)                                                                                                                     \
+  X(SSL_CTX_check_private_key)                                                                                                             \
   X(SSL_new)                                                                                                                               \
   X(SSL_free)                                                                                                                              \
   X(SSL_set_fd)                                                                                                                            \
@@ -207,7 +208,8 @@ static bool read_files(struct tls *t, const struct tls_files *files, struct buf 
   if (t->SSL_CTX_use_certificate_chain_file(t->context, files->cert) != 1) {
     wrong = files->cert;
     expected = "--tls-cert needs a certificate in PEM form, with a line BEGIN CERTIFICATE";
-  } else if (t->SSL_CTX_use_PrivateKey_file(t->context, files->key, SSL_FILETYPE_PEM) != 1) { /* and matches it */
+  } else if (t->SSL_CTX_use_PrivateKey_file(t->context, files->key, SSL_FILETYPE_PEM) != 1 ||
+             t->SSL_CTX_check_private_key(t->context) != 1) { /* the first call lets a key of another type pass */
     wrong = files->key;
     expected = "--tls-key needs the private key of --tls-cert, in PEM form and without a password";
   } else if (t->SSL_CTX_load_verify_locations(t->context, files->ca, NULL) != 1) {
