@@ -5,6 +5,7 @@
 local uv = require "luv"
 
 local json = require "support.json"
+local world = require "world"
 
 local M = {}
 
@@ -115,7 +116,7 @@ local function connect(client)
   local member = members[client.turn % #members + 1]
   local tcp = uv.new_tcp()
   client.tcp, client.partial, client.member = tcp, "", member.id
-  tcp:connect(member.host, member.client_port, function(err)
+  tcp:connect(world.tls and "127.0.0.1" or member.host, world.proxy_port or member.client_port, function(err)
     if client.tcp == tcp then
       client:wake(err and "ended" or "connected")
     end
@@ -128,6 +129,13 @@ local function connect(client)
   tcp:read_start(function(err, chunk)
     take(client, tcp, err, chunk)
   end)
+  if world.tls then
+    tcp:write(("%s %d\n"):format(member.host, member.client_port))
+    if wait(client, CONNECT_MS) ~= "line" then
+      leave(client)
+      return false
+    end
+  end
   return true
 end
 

@@ -1,11 +1,12 @@
 --- What befalls a cluster: processes are killed, paused, stopped and restarted; members are replaced; networks are cut, in one or both
---- directions; disks fill up; wall clocks jump.
+--- directions; disks fill up; wall clocks jump; certificates are renewed, and logs rotated.
 ---
 --- Each fault is a function of the trial (run.lua); it returns what was done, for people, and how to undo it; nil if it cannot be done now.
 --- A member that has a fault is `struck` until that is undone, and gets no other one.
 local json = require "support.json"
 local maelstrom = require "support.maelstrom"
 local process = require "support.process"
+local scratch = require "support.scratch"
 local world = require "world"
 
 local M = {}
@@ -45,11 +46,12 @@ local function restart(m)
 end
 
 --- Runs `vortex-lua …` on the member's machine. Returns its first line, or nil and what it said.
-function M.command(m, ...)
+function M.command(m, command, ...)
   local words = { table.unpack(m.within or {}) }
-  for _, word in ipairs { maelstrom.binary, ... } do
+  for _, word in ipairs { maelstrom.binary, command, table.unpack(world.admin or {}) } do
     words[#words + 1] = word
   end
+  table.move({ ... }, 1, select("#", ...), #words + 1, words)
   local p = process.run({ file = table.remove(words, 1), args = words }, nil, END_S)
   if p.exit_code ~= 0 then
     return nil, p.stderr_text .. table.concat(p.lines, "\n")
@@ -228,10 +230,10 @@ function M.full_disk(trial)
   for _, other in ipairs(trial.random(2) == 1 and members(trial) or {}) do -- a leader is hit hardest
     M.command(other, "cluster", "transfer", M.at(other), m.id)
   end
-  local filler = m.disk .. "/filler"
+  local filler, logged = m.disk .. "/filler", #m:log_text()
   os.execute(("cat /dev/zero >%s 2>/dev/null"):format(filler))
   trial.write_junk(JUNK_BYTES, JUNK_COUNT)
-  local noticed = m.process.stderr_text:find("the disk is full", 1, true) and " (it noticed)" or ""
+  local noticed = m:log_text():find("the disk is full", logged + 1, true) and " (it noticed)" or ""
   return "fill the disk of " .. m.id .. noticed, function()
     os.remove(filler)
     m.struck = false
@@ -260,10 +262,61 @@ function M.clock_back(trial)
   return jump(trial, -1)
 end
 
+---- Chores.
+
+local NOTES = 400 -- lines that a member logs while its file is rotated
+local renewals = 0
+
+--- All members get a new key and certificate. Those that run must show it, and keep their clients.
+function M.renew(trial)
+  if not world.tls then
+    return nil
+  end
+  renewals = renewals + 1
+  local name = ("renewal-%d.test"):format(renewals)
+  for _, m in ipairs(members(trial)) do
+    world.certify(m.id, name)
+    if not m.struck then
+      local client = m:connect()
+      m.process:kill "sighup"
+      M.insist(m, "call", "--tls-name", name, M.at(m), '{"type":"clock"}')
+      client:call { type = "clock" }
+      client:close()
+    end
+  end
+  return "renew certificates"
+end
+
+--- As logrotate does it, while the member logs: each line must be in one of the two files, once.
+function M.rotate(trial)
+  local m = pick(trial)
+  M.insist(m, "call", M.at(m), '{"type":"clock"}')
+  local client, old, skipped = m:connect(), m.log_file .. ".1", #m:log_text()
+  for i = 1, NOTES do
+    if i == NOTES // 4 then
+      assert(os.rename(m.log_file, old))
+    elseif i == NOTES // 2 then
+      m.process:kill "sighup"
+    elseif i == NOTES then
+      m:expect_log "SIGHUP: reopened"
+    end
+    assert(client:call({ type = "note", number = i }).type == "note_ok")
+  end
+  client:close()
+  local before, after, count = scratch.read(old), m:log_text(), 0
+  m.log = (m.log or "") .. before
+  for number in (before:sub(skipped + 1) .. after):gmatch "note (%d+)\n" do
+    count = count + 1
+    assert(tonumber(number) == count, ("the log of %s has note %s in the place of %d"):format(m.id, number, count))
+  end
+  assert(count == NOTES and after:find("note " .. NOTES), "the last notes are not in the new log of " .. m.id)
+  return "rotate the log of " .. m.id
+end
+
 --- Which faults there are here: their functions, and whether they need a cluster without another fault.
 function M.deck()
   local deck = {
-    { M.kill }, { M.kill }, { M.pause }, { M.pause }, { M.stop }, { M.clock_ahead }, { M.clock_back },
+    { M.kill }, { M.kill }, { M.pause }, { M.pause }, { M.stop }, { M.clock_ahead }, { M.clock_back }, { M.renew }, { M.rotate },
     { M.kill_all, alone = true }, { M.rolling_restart, alone = true }, { M.replace, alone = true },
   }
   if world.isolated then

@@ -1,6 +1,6 @@
 --- Real processes of examples/lin_kv.lua under faults, and clients whose history must be linearizable:
 ---
----   tests/campaigns/chaos/run.sh BINARY [--seconds N] [--seed N] [--clients N] [--keep FOLDER]
+---   tests/campaigns/chaos/run.sh BINARY [--seconds N] [--seed N] [--clients N] [--tls 1|0] [--keep FOLDER]
 ---
 --- A round is every fault (faults.lua) once or twice in some order, up to two at a time, then peace: all must serve again, and every key is
 --- read. Each round is judged by `vortex-lua check` as soon as it is over. Rounds go on until the time is up; there is at least one.
@@ -25,10 +25,10 @@ local SERVED = 200 -- operations that show it
 local CHECK_S = 300
 local LOG_SHOWN = 2500 -- bytes of what each member logged last, after a failure
 
-local options = { seconds = 0, seed = os.time(), clients = 10, keep = "build/chaos" }
+local options = { seconds = 0, seed = os.time(), clients = 10, tls = 1, keep = "build/chaos" }
 
 local function read_arguments()
-  maelstrom.binary = assert(uv.fs_realpath(arg[1] or ""), "usage: run.sh BINARY [--seconds N] [--seed N] [--clients N] [--keep FOLDER]")
+  maelstrom.binary = assert(uv.fs_realpath(arg[1] or ""), "usage: run.sh BINARY [--seconds|--seed|--clients|--tls N] [--keep FOLDER]")
   maelstrom.root = assert(uv.fs_realpath(here .. "/../../.."))
   for i = 2, #arg, 2 do
     local name, value = arg[i]:match "^%-%-(%l+)$", arg[i + 1]
@@ -47,10 +47,14 @@ local function say(form, ...)
   io.stdout:flush()
 end
 
--- So that a member can be asked what its wall clock shows.
+-- So that a member can be asked what its wall clock shows, and to log a line.
 local CLOCK = [[
 vortex.on("clock", function()
   return { seconds = os.time() }
+end)
+vortex.on("note", function(msg)
+  print("note " .. msg.body.number)
+  return {}
 end)
 ]]
 
@@ -200,7 +204,7 @@ local function keep()
   for _, list in ipairs { trial.cluster and all_members() or {}, trial.gone } do
     for _, m in ipairs(list) do
       local file <close> = assert(io.open(("%s/%s.log"):format(options.keep, m.id), "w"))
-      local log = (m.log or "") .. (m.process and m.process.stderr_text or "")
+      local log = (m.log or "") .. m:log_text() .. (m.process and m.process.stderr_text or "")
       file:write(log)
       print(("---- %s:\n%s"):format(m.id, log:sub(-LOG_SHOWN)))
     end
@@ -208,7 +212,7 @@ local function keep()
 end
 
 local function run()
-  world.open()
+  world.open(options.tls ~= 0)
   start_cluster()
   local number = 0
   repeat

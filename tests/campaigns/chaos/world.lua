@@ -2,8 +2,12 @@
 ---
 --- In namespaces of its own (run.sh) this program may do what it likes with network and mounts, and all of it is gone with it:
 --- each member has an address behind a bridge, so that any two can be parted, and every second one a small disk. Without them all live
---- on loopback, and there are no such faults. Everywhere each has a wall clock of its own (clock.c).
+--- on loopback, and there are no such faults. Everywhere each has a wall clock of its own (clock.c), a log file,
+--- and with TLS a certificate.
+local certificates = require "support.certificates"
 local maelstrom = require "support.maelstrom"
+local members = require "support.members"
+local process = require "support.process"
 local scratch = require "support.scratch"
 
 local M = { isolated = os.getenv "VORTEX_CHAOS_ISOLATED" == "1" }
@@ -30,11 +34,41 @@ local function clock_library()
   return scratch.folder() .. "/clock.so"
 end
 
-function M.open()
+local BACKDATED_S = 100 * 86400 -- certificates must be valid on clocks that have jumped back
+
+local function backdated()
+  return ("LD_PRELOAD=%s VORTEX_CHAOS_CLOCK=%s"):format(clock_library(), scratch.file("clock_of_ca", string.pack("=i8", -BACKDATED_S)))
+end
+
+--- Makes or renews the certificate of a member. `name` is one more host name in it.
+function M.certify(id, name)
+  certificates.sign(M.tls, id, { prefix = backdated(), hosts = ("IP:127.0.0.1,IP:%s,DNS:%s"):format(address(id), name) })
+end
+
+-- From here on, members.connect() goes through the proxy.
+local function open_tls()
+  M.tls = scratch.folder() .. "/tls"
+  certificates.authority(M.tls, backdated())
+  certificates.sign(M.tls, "admin", { prefix = backdated() })
+  M.admin = certificates.options(M.tls, "admin")
+  local proxy = process.spawn { file = "python3", args = { maelstrom.root .. "/tests/campaigns/chaos/tls_proxy.py", M.tls } }
+  M.proxy_port = tonumber(proxy:expect_line())
+  local connect = members.connect
+  function members.connect(port, host)
+    local client = assert(connect(M.proxy_port))
+    client:write(("%s %d\n"):format(host or "127.0.0.1", port))
+    return client:line() and client or client:close()
+  end
+end
+
+function M.open(with_tls)
   M.run("cc -std=c11 -D_GNU_SOURCE -O1 -fPIC -shared -o %s %s/tests/campaigns/chaos/clock.c", clock_library(), maelstrom.root)
   if M.isolated then
     M.run "mount -t tmpfs tmpfs /run && mkdir /run/netns && ip link set lo up"
     M.run("ip link add hub type bridge && ip addr add %s254/24 dev hub && ip link set hub up", NETWORK)
+  end
+  if with_tls then
+    open_tls()
   end
 end
 
@@ -51,6 +85,11 @@ end
 --- The place of a new member, as support/members.lua wants it. Ids are n1 to n250.
 function M.place(id)
   local place = { env = { LD_PRELOAD = clock_library(), VORTEX_CHAOS_CLOCK = scratch.file("clock_" .. id, string.pack("=i8", 0)) } }
+  place.log_file = ("%s/%s.log"):format(scratch.folder(), id)
+  if M.tls then
+    M.certify(id, "first.test")
+    place.options = certificates.options(M.tls, id)
+  end
   if not M.isolated then
     return place
   end

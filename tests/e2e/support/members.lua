@@ -118,13 +118,39 @@ function Member:connect()
   return assert(M.connect(self.client_port, self.host))
 end
 
+--- What it has logged: in `log_file` if that is set, else on stderr.
+function Member:log_text()
+  return self.log_file and (uv.fs_stat(self.log_file) and scratch.read(self.log_file) or "") or self.process.stderr_text
+end
+
+--- Waits until its log has the plain text, behind `skipped` bytes.
+function Member:expect_log(text, skipped)
+  process.poll_until(function()
+    return self:log_text():find(text, (skipped or 0) + 1, true)
+  end, nil, function()
+    return ("%q in the log of %s:\n%s\n%s"):format(text, self.id, self:log_text():sub(-2000), self.process:about())
+  end)
+end
+
+--- The value of a line of /metrics, such as 'vortex_raft_term{group="main"}', and the whole page.
+function Member:metric(series)
+  local _, text = M.http(self.http_port, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+  return tonumber(text:match("\n" .. series:gsub("%p", "%%%0") .. " (%S+)")), text
+end
+
 --- Starts it, for the first time or again. `program`, if set, takes the place of the binary under test.
 function Member:start()
   local words = { table.unpack(self.within or {}) }
   words[#words + 1] = self.program or maelstrom.binary
   table.move(self.args, 1, #self.args, #words + 1, words)
+  local logged = self.log_file and #self:log_text()
   self.process = process.spawn { file = table.remove(words, 1), args = words, stdin = "pipe", env = self.env }
-  self.process:expect_stderr(self.http_port and "listens for HTTP" or "listens for clients")
+  local words_of_start = self.http_port and "listens for HTTP" or "listens for clients"
+  if logged then
+    self:expect_log(words_of_start, logged)
+  else
+    self.process:expect_stderr(words_of_start)
+  end
   return self.process
 end
 
@@ -201,11 +227,11 @@ local clusters = 0
 -- A member that has not been started. `place`: where it lives, if that is not simply this machine:
 --   host     its address; `within`: words to put before its command line, such as those that enter a network namespace
 --   data     its folder; `disk`: where a small disk is mounted, if it has one of its own
---   env      additions to its environment
+--   env      additions to its environment; `options`: to its command line; `log_file`: its --log-file
 local function new_member(c, id, place, ports)
   local m = setmetatable({ id = id, port = ports[1], client_port = ports[2], http_port = ports[3] }, Member)
   m.host, m.within, m.env = place.host or "127.0.0.1", place.within, place.env or c.env
-  m.disk = place.disk
+  m.disk, m.options, m.log_file = place.disk, place.options or {}, place.log_file
   m.data = place.data or ("%s/cluster_%d_%s"):format(scratch.folder(), c.number, id)
   m.address = ("%s:%d"):format(m.host, m.port)
   c[id], c.ids[#c.ids + 1] = m, id
@@ -228,6 +254,8 @@ local function set_args(c, m, entry)
   if #c.ids == 1 and not m.program then
     table.move({ "--lone-wait", "0" }, 1, 2, #m.args + 1, m.args)
   end
+  table.move(m.options, 1, #m.options, #m.args + 1, m.args)
+  m.args[#m.args + 1] = m.log_file and "--log-file=" .. m.log_file
   for _, option in ipairs(c.options) do
     m.args[#m.args + 1] = option
   end
