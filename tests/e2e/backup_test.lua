@@ -5,6 +5,7 @@ local maelstrom = require "support.maelstrom"
 local members = require "support.members"
 local process = require "support.process"
 local scratch = require "support.scratch"
+local served = require "support.served"
 local suite = require "support.suite"
 
 local TestBackup = suite.case "TestBackup"
@@ -127,6 +128,72 @@ function TestBackup:test_a_ticket_is_of_one_member_and_one_start()
   c.n1:restart()
   c.n1:call { type = "vortex.cluster.backup" }
   lu.assertEquals(c.n1:call({ type = "vortex.cluster.backup", ticket = ticket, number = 1 }).code, 22)
+end
+
+-- Runs a shell command in a new folder, where `backup FILE` asks this member.
+local function shell(m, command)
+  count = count + 1
+  local dir = scratch.file(("shell_%d/empty"):format(count), ""):match "(.*)/"
+  local text = ('set -e; umask 0; backup() { "$0" cluster backup %s "$1"; }; %s'):format(m:at(), command)
+  return process.run({ file = "sh", args = { "-c", text, maelstrom.binary }, cwd = dir }, nil, 60), dir
+end
+
+function TestBackup:test_stdout_pipes_and_links()
+  local c = members.start { source = SOURCE, count = 1 }
+  c.n1:call { type = "write", key = "long", value = 700001 }
+  local p, dir = shell(c.n1, [[
+    touch file.part; backup file
+    backup - | cmp - file
+    mkfifo pipe; cmp pipe file & backup pipe; wait $!; test -p pipe
+    backup /dev/fd/3 3>&1 | cmp - file
+    ln -s empty link; backup link; test -L link; cmp empty file
+  ]])
+  lu.assertEquals({ p.exit_code, p.stderr_text, served.mode(dir .. "/file") }, { 0, "", "600" })
+  suite.assert_words(shell(c.n1, "(backup - || echo status $? >&2) | true").stderr_text, "stdout: Broken pipe", "status 1")
+
+  local m = members.start({ source = SOURCE, count = 1, options = { "--restore", "-" }, start = false }).n1
+  m:set("--data", m.data .. "/a/b")
+  m.process = process.spawn { file = maelstrom.binary, args = m.args }
+  m.process:write(scratch.read(dir .. "/file"))
+  m.process:close_stdin()
+  lu.assertEquals(m:call({ type = "read", key = "long" }).value, "whole")
+end
+
+-- Encoding takes as long as the file `slow` exists, as that of a large state would.
+local SLOW = [[
+  local vortex, uv = require "vortex", require "luv"
+  local raft = vortex.raft {
+    election_timeout = 1,
+    apply = function(state, value) state.value = value end,
+    snapshot = function(state)
+      if state.value == "before" and os.rename(FOLDER .. "/armed", FOLDER .. "/slow") then
+        while uv.fs_stat(FOLDER .. "/slow") do uv.sleep(10) end
+      end
+      return state.value == "broken" and { print } or state
+    end,
+    restore = function(state) return state end,
+  }
+  vortex.on("write", function(msg) raft:propose(msg.body.value) return { leader = raft:leader(), term = raft:status().term } end)
+]]
+
+function TestBackup:test_a_leader_serves_and_leads_meanwhile()
+  local c = members.start { source = ("local FOLDER = %q"):format(scratch.folder()) .. SLOW, count = 2 }
+  local before = c.n1:call { type = "write", value = "before" }
+  local leader, slow = c[before.leader], scratch.folder() .. "/slow"
+  scratch.file("armed", "")
+  local p = process.spawn { file = maelstrom.binary, args = { "cluster", "backup", leader:at(), "-" } }
+  process.poll_until(function() return os.rename(slow, slow) end)
+  process.let_pass(2.5)
+  lu.assertEquals(leader:call { type = "write", value = "after" }, before)
+  lu.assertNil(p.exit_code)
+  os.remove(slow)
+  lu.assertEquals(p:wait(), 0)
+  suite.assert_words(p.lines[#p.lines - 1], "before")
+
+  leader:call { type = "write", value = "broken" }
+  suite.assert_words(shell(leader, "backup file").stderr_text, "state[1]: a function")
+  leader:call { type = "write", value = "mended" }
+  lu.assertEquals(shell(leader, "backup file").exit_code, 0)
 end
 
 function TestBackup:test_a_file_that_cannot_be_written()
