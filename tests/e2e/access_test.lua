@@ -87,12 +87,17 @@ local function asks(port, host, tls)
   end
 end
 
-local function asks_over_http(port, host)
+-- `tls`: options of openssl s_client, for HTTPS.
+local function asks_over_http(port, host, tls)
   return function(column)
     local head = ("Host: %s:%d\r\nConnection: close\r\n"):format(host, port)
     local body = json.encode(json.object(REQUESTS[column]))
     local post = "POST /rpc HTTP/1.1\r\n%sContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
     local request = column == "look at the cluster" and ("GET /status HTTP/1.1\r\n%s\r\n"):format(head) or post:format(head, #body, body)
+    if tls then
+      local args = { "s_client", "-quiet", "-connect", host .. ":" .. port, table.unpack(tls) }
+      return process.run({ file = "openssl", args = args }, request).lines[1]:find " 200 "
+    end
     return members.http(port, request, host) == 200
   end
 end
@@ -190,8 +195,9 @@ end
 function TestAccess:test_2_with_tls()
   local dir = certificates.make("access", "n1", "n2", "n3", "n9", "client")
   local client, stranger = certificates.options(dir, "client"), certificates.options(certificates.make("strangers", "n3"), "n3")
+  local https = members.free_ports(1)[1]
   local c = start("tls", function(id)
-    return certificates.options(dir, id)
+    return { "--https", "0.0.0.0:" .. (id == "n1" and https or 0), table.unpack(certificates.options(dir, id)) }
   end)
   prepare(c, client)
   check_row("`client`, TLS: this machine, any certificate", asks(c.client_port, HERE, client))
@@ -199,6 +205,8 @@ function TestAccess:test_2_with_tls()
   check_row("`client`, TLS: another machine, that of the new member", asks(c.client_port, ELSEWHERE, certificates.options(dir, "n9")))
   check_row("`client`, TLS: no certificate of the authority", asks(c.client_port, HERE, {}))
   check_row("`http`: this machine", asks_over_http(c.http_port, HERE)) -- it has no TLS
+  check_row("`https`: any certificate", asks_over_http(https, ELSEWHERE, { "-cert", client[2], "-key", client[4] }))
+  check_row("`https`: no certificate, except for probes", asks_over_http(https, HERE, {}))
   check_row("members' port, TLS: a certificate that names the member", comes(c, ELSEWHERE, certificates.options(dir, "n3")))
   check_row("members' port, TLS: any other certificate", comes(c, ELSEWHERE, client))
   check_row("members' port, TLS: no certificate of the authority", comes(c, ELSEWHERE, stranger))
@@ -214,6 +222,14 @@ function TestAccess:test_3_without_tls_from_elsewhere()
   check_row("`http`: this machine", asks_over_http(c.http_port, HERE))
   check_row("`http`: another machine, `insecure`", asks_over_http(c.http_port, ELSEWHERE))
   check_members(c, {})
+end
+
+function TestAccess:test_insecure_beside_tls_names_the_open_port()
+  local dir = certificates.make("both", "n1", "n2")
+  local c = start("both", function(id)
+    return { "--insecure", table.unpack(certificates.options(dir, id)) }
+  end)
+  c.n1:expect_stderr(("warn  --insecure: the port for HTTP at 0.0.0.0:%d is open to the network"):format(c.http_port))
 end
 
 function TestAccess:test_4_the_table_has_no_other_row()

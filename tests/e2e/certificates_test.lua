@@ -1,4 +1,4 @@
---- What a client's certificate cannot do, if the commands in docs/operating.md have made it.
+--- What a client's certificate cannot do, if the commands in docs/certificates.md have made it.
 local lu = require "luaunit"
 
 local certificates = require "support.certificates"
@@ -12,7 +12,7 @@ local LIN_KV = maelstrom.root .. "/examples/lin_kv.lua"
 -- Runs the manual's commands in a new folder, then `more`. Returns the folder.
 local function follow_manual(folder, more)
   local dir = certificates.make(folder)
-  local commands = scratch.read(maelstrom.root .. "/docs/operating.md"):match '```sh\n(new="openssl.-)```'
+  local commands = scratch.read(maelstrom.root .. "/docs/certificates.md"):match '```sh\n(new="openssl.-)```'
   assert(os.execute(("set -e; cd %s; exec 2>/dev/null\n%s%s"):format(dir, commands, more or "")))
   return dir
 end
