@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -789,6 +790,7 @@ static int open_membership(struct cluster *c)
     host_log_printf(host_log(c->host), LOG_ERROR, "%s: %s", config->folder, wrong);
     return -1;
   }
+  fchmodat(c->identity.dir, "members", 0600, 0); /* earlier versions let all users read it */
   tell_differences(c);
   return 0;
 }
