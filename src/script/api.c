@@ -268,7 +268,13 @@ static int l_spawn(lua_State *L)
   struct task *t = new_spawned(L, s, "spawn");
   lua_Debug where;
   if (lua_getstack(L, 1, &where) && lua_getinfo(L, "Sl", &where)) {
-    snprintf(t->origin.text, sizeof t->origin.text, "%s:%d", where.short_src, where.currentline);
+    struct buf *text = &s->encoded; /* snprintf would take longer than all the rest */
+    buf_clear(text);
+    buf_append_str(text, where.short_src);
+    buf_append_char(text, ':');
+    json_write_integer(text, where.currentline);
+    buf_append_char(text, '\0');
+    memcpy(t->origin.text, text->data, text->len);
   }
   int room = lua_checkstack(t->co, n + 1); /* a new stack has this much space */
   assert(room);
