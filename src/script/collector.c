@@ -7,8 +7,7 @@
 #define TINY_HEAP_PAUSE  600
 #define TINY_HEAP_KB     1024
 #define TUNE_EVERY_CALLS 1024       /* calls from the node between two adaptations of the pause */
-#define TRIM_FRACTION    8          /* config.trim: the heap may grow by this fraction before a full collection */
-#define HELD_FRACTION    2          /* growth allowed while the collector is stopped: half of the heap … */
+#define HELD_FACTOR      2          /* growth allowed while the collector is stopped: twice the heap … */
 #define HELD_KB          (64 << 10) /* … or 64 MiB, if that is more */
 
 void collector_open(struct script *s)
@@ -45,7 +44,7 @@ static void collect(struct script *s, const void *arg)
   lua_gc(s->L, LUA_GCCOLLECT);
   s->config.trim(s->config.alloc_arg);
   int kb = lua_gc(s->L, LUA_GCCOUNT);
-  s->trim_kb = kb + kb / TRIM_FRACTION;
+  s->trim_kb = kb + kb * s->config.trim_percent / 100;
 }
 
 static void release(struct script *s)
@@ -76,7 +75,7 @@ void collector_copied(void *self, bool begins)
     release(s);
   } else if (!s->unusable && s->gc_pause > 0 && lua_gc(s->L, LUA_GCISRUNNING)) {
     int kb = lua_gc(s->L, LUA_GCCOUNT);
-    int more = kb / HELD_FRACTION;
+    int more = kb * HELD_FACTOR;
     s->gc_stopped_below_kb = kb + (more > HELD_KB ? more : HELD_KB);
     lua_gc(s->L, LUA_GCSTOP);
   }
