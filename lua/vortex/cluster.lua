@@ -15,6 +15,7 @@
 ---   vortex.cluster.progress {id, change} {text, done}: how far "add" or "remove" is
 ---   vortex.cluster.accept {id}         readmits a member rejected as a copy: the program answers by itself (cluster/cluster.c)
 ---   vortex.cluster.transfer {id?}      transfers leadership of all groups that this member leads, and of all in which `id` votes
+---   vortex.cluster.script {files} or {previous}  changes the script (vortex.upgrade); answered when the new one serves here
 ---   vortex.cluster.snapshot            takes snapshots of all groups on this member; answered when they are durable
 ---   vortex.cluster.backup  {}          {ticket}: keeps the state of all groups here for a minute
 ---   vortex.cluster.backup  {ticket, number} {line}: one of its lines, from 1; none after the last
@@ -23,7 +24,9 @@ local core = require "vortex.core"
 local host = require "vortex.host"
 local order = require "vortex.order"
 local raft = require "vortex.raft"
+local script = require "vortex.upgrade.member"
 local services = require "vortex.cluster.services"
+local upgrade = require "vortex.upgrade"
 
 local PERIOD = 0.25 -- seconds between two checks of members and groups
 local ASKED_EVERY = 4 -- checks between two status requests to all members, while a member is leaving
@@ -139,6 +142,8 @@ function apply.service(state, command)
   return services.apply(state.services, command.service, command.request)
 end
 
+apply.script = upgrade.apply
+
 group = raft.new {
   name = "vortex.cluster",
   init = function()
@@ -152,13 +157,14 @@ group = raft.new {
   end,
   restore = function(state)
     current = state
-    return state
+    return upgrade.restore(state)
   end,
 }
+script.start(group)
 
 -- Removes the members from backups: a new cluster that starts from one has others.
 raft.declared_groups[#raft.declared_groups].snapshot = function(state)
-  return { version = 0, members = {}, leaving = {}, services = state.services }
+  return { version = 0, members = {}, leaving = {}, services = state.services, scripts = state.scripts }
 end
 
 -- ---- groups follow the members ----
@@ -508,6 +514,7 @@ core.on("vortex.cluster.status", function(msg)
   local status = describe()
   status.met = type(msg.body.id) == "string" and host.has_met(msg.body.id) or nil
   status.version = status.version & VERSION_MASK
+  status.script = script.status()
   status.groups = core.array(all_status())
   return status
 end)
@@ -516,7 +523,7 @@ core.on("vortex.cluster.describe", function()
   if group:leader() then -- another member may have just answered a change
     publish { timeout = PERIOD }
   end
-  return { text = require("vortex.cluster.describe").text(describe(), all_status()) }
+  return { text = require("vortex.cluster.describe").text(describe(), all_status()) .. script.describe() }
 end)
 
 -- Groups without this node are skipped: no one tells it their leader. A known leader is not enough: it may not hear this member.
@@ -539,6 +546,7 @@ core.on("vortex.cluster.health", function()
         status.name))
     end
   end
+  script.must_serve()
   return { differences = differences[1] and differences }
 end)
 
@@ -558,7 +566,7 @@ end)
 -- The data that a new member needs to start.
 local function join_reply(members, version)
   local known = core.decode(host.describe())
-  return { cluster = known.cluster, founders = known.founders, members = members, version = version }
+  return { cluster = known.cluster, founders = known.founders, members = members, version = version, scripts = script.for_new_member() }
 end
 
 -- A member that asks to join has an empty folder. If it had the id of a founding member, it could count as part of a group's first majority
@@ -684,9 +692,19 @@ end)
 core.on("vortex.cluster.backup", function(msg)
   if msg.body.ticket == nil then
     log_request(msg, "for a backup")
-    return { ticket = backup.take(core.decode(host.describe()).cluster, raft.declared_groups) }
+    return script.back_up(function(groups, scripts)
+      return { ticket = backup.take(core.decode(host.describe()).cluster, groups, scripts) }
+    end)
   end
   return { line = backup.line(msg.body.ticket, msg.body.number) }
+end)
+
+core.on("vortex.cluster.script", function(msg)
+  return {
+    text = script.request(msg.body, function(what)
+      log_request(msg, what)
+    end),
+  }
 end)
 
 -- Sent by the program when the process is asked to end.

@@ -15,9 +15,18 @@ local suggest = require "vortex.suggest"
 
 local M = {}
 
---- All groups of this node in the order of their declaration. `follows`: all members are its voters. `snapshot`: the function from the
---- options.
----@type { group: vortex.Raft, follows: boolean, snapshot: (fun(state: any): any)? }[]
+---@class vortex.Raft.Declaration
+---@field name string
+---@field group vortex.Raft
+---@field options vortex.Raft.Options
+---@field follows boolean all members are its voters
+---@field snapshot? fun(state: any): any what a backup keeps
+---@field keep? fun(state: any): any what the next script gets
+---@field restore? fun(kept: any): any takes what the script before has kept
+---@field is_by_reference? boolean `restore` changes nothing in its argument, and needs no copy
+
+--- The groups of the script that serves, and those of the library, in the order of their declaration.
+---@type vortex.Raft.Declaration[]
 M.declared_groups = {}
 
 ---@class vortex.Raft.Options
@@ -25,6 +34,7 @@ M.declared_groups = {}
 ---@field init? fun(): any makes the first state; default: an empty table
 ---@field snapshot? fun(state: any): any what to keep of the state, in place of all of it
 ---@field restore? fun(kept: any): any the state of what snapshot gave
+---@field migrate? fun(state: any, from: string): any makes the state of that of the script before, whose id is `from`
 ---@field name? string tells the groups of a node apart; default: "main"
 ---@field voters? string[] the first voters; default: all nodes of the cluster
 ---@field learners? string[] the first learners: members that do not vote
@@ -35,7 +45,7 @@ M.declared_groups = {}
 
 local NAMES = {
   "apply", "init", "snapshot", "restore", "name", "voters", "learners", "election_timeout", "heartbeat",
-  "snapshot_bytes", "tail_entries",
+  "snapshot_bytes", "tail_entries", "migrate",
 }
 
 local ELECTION_TIMEOUT = 0.3 -- as in replica/group.h
@@ -77,6 +87,7 @@ local EXPECTED = {
   init = is_function,
   snapshot = is_function,
   restore = is_function,
+  migrate = is_function,
   name = is_name,
   voters = is_list_of_ids,
   learners = is_list_of_ids,
@@ -141,7 +152,15 @@ function M.new(options)
   end
   complete.heartbeat = options.heartbeat or (options.election_timeout or ELECTION_TIMEOUT) / 3
   local group = core.raft_open(complete)
-  M.declared_groups[#M.declared_groups + 1] = { group = group, follows = options.voters == nil, snapshot = options.snapshot }
+  M.declared_groups[#M.declared_groups + 1] = {
+    name = options.name or "main",
+    group = group,
+    options = complete,
+    follows = options.voters == nil,
+    snapshot = options.snapshot,
+    keep = options.snapshot,
+    restore = options.restore,
+  }
   return group
 end
 

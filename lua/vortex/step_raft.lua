@@ -76,6 +76,20 @@ local function no_snapshot()
   core.error("not-supported", "the service's `raft` has neither snapshot nor restore: the log is never shortened")
 end
 
+-- Without snapshot and restore, the next script's service gets all fields of this one's.
+local function hand_over_fields(declared, self)
+  declared.is_by_reference = true
+  function declared.keep()
+    return self
+  end
+  function declared.restore(kept)
+    for key, value in pairs(kept) do -- order-free: a copy
+      self[key] = value
+    end
+    return self
+  end
+end
+
 --- Opens the Raft group of a service and sets `network.raft`.
 ---@param service vortex.Service
 ---@param network vortex.Network
@@ -111,6 +125,9 @@ function M.open(service, network, self)
   end
   network.later = outbox.later
   network.raft = setmetatable({ network = network, group = raft.new(options) }, Requests)
+  if not snapshot then
+    hand_over_fields(raft.declared_groups[#raft.declared_groups], self)
+  end
 end
 
 return M

@@ -8,6 +8,7 @@
 #include "app/backup.h"
 #include "app/call_command.h"
 #include "app/options.h"
+#include "app/script_request.h"
 #include "base/buf.h"
 #include "cluster/membership.h"
 #include "lab/run/print.h"
@@ -26,6 +27,7 @@ struct cluster_options {
   struct tls_files tls;
   uint64_t timeout_ns;
   bool no_wait;
+  bool previous;
   bool is_quiet;
 };
 
@@ -37,6 +39,7 @@ static const struct option_row rows[] = {
              "       vortex-lua cluster add HOST:PORT ID=HOST:PORT\n"
              "       vortex-lua cluster remove HOST:PORT ID\n"
              "       vortex-lua cluster transfer HOST:PORT [ID]\n"
+             "       vortex-lua cluster script HOST:PORT FILE|--previous\n"
              "       vortex-lua cluster snapshot HOST:PORT\n"
              "       vortex-lua cluster backup HOST:PORT FILE\n"
              "       vortex-lua cluster accept HOST:PORT ID\n"
@@ -45,13 +48,15 @@ static const struct option_row rows[] = {
              "member listens for clients (--client), on this machine; of several, the first that can answer\n"
              "is asked.\n"
              "\n"
-             "  status    members, Raft groups, who leads them, how far everybody is\n"
+             "  status    members, Raft groups, who leads them, how far everybody is, the script\n"
              "  add       another address for a member; or a new one, which then enters from its own machine:\n"
              "            vortex-lua serve --join\n"
              "  remove    removes a member from the Raft groups, then from the cluster; its process exits. If the\n"
              "            script sets a group's voters, the member stays (leaving) until the script removes it there\n"
              "  transfer  makes ID the leader of all groups in which it votes, through any member. Without ID, the\n"
              "            asked member gives up what it leads; if that is nothing, it says who leads\n"
+             "  script    gives FILE and its modules to all members, which go on with it and keep their state. If it\n"
+             "            does not load on a member, or its `migrate` raises, it is refused, and nothing changes\n"
              "  snapshot  has the asked member take a snapshot of each of its Raft groups now, and waits until\n"
              "            they are durable: the next start is quick, and the log short\n"
              "  backup    writes the state of all Raft groups to FILE, a pipe, or stdout (-):\n"
@@ -67,6 +72,7 @@ static const struct option_row rows[] = {
     {"--no-wait", NULL, option_flag, AT(no_wait), .added = true, .help = "add and remove return as soon as the change is accepted"},
     {"--timeout", "SECONDS", option_positive_seconds, AT(timeout_ns), .added = true,
      .help = "how long they wait; the change goes on afterwards (default: 60)"},
+    {"--previous", NULL, option_flag, AT(previous), .added = true, .help = "script goes back to the one before the active one"},
     {.help = "  --tls-cert FILE, --tls-key FILE, --tls-ca FILE, --tls-name NAME  as for vortex-lua call\n"
              "\n"
              "Exit status: 0, 1 if it was refused or is not done in time, 2 if the command line was wrong."},
@@ -124,8 +130,13 @@ static bool take_member(struct member_request *o, const char *text)
 }
 
 /* `argument`: NULL = none. */
-static bool make_member_request(struct member_request *o, const char *command, const char *argument)
+static bool make_member_request(struct member_request *o, const char *command, const char *argument, bool previous)
 {
+  if (strcmp(command, "script") == 0 && (argument == NULL) == previous) {
+    o->is_long = true;
+    buf_append_str(&o->request, previous ? "{\"type\":\"vortex.cluster.script\",\"previous\":true}" : "");
+    return previous || script_request_write(argument, &o->request);
+  }
   if (strcmp(command, "status") == 0 && argument == NULL) {
     buf_append_str(&o->request, "{\"type\":\"vortex.cluster.describe\"}");
     return true;
@@ -212,7 +223,7 @@ static int run(const struct cluster_options *o, const char *command, const char 
   struct member_request request = {0};
   struct buf reply = {0};
   int status = EXIT_WRONG;
-  if (make_member_request(&request, command, argument)) {
+  if (make_member_request(&request, command, argument, o->previous)) {
     buf_append_char(&request.request, '\0');
     status = ask(&request, members, &o->tls, &reply) ? EXIT_OK : EXIT_REFUSED;
   }
@@ -256,6 +267,10 @@ int app_cluster(int argc, char **argv)
   }
   if (count < 2 || count > 3) {
     lab_print(stderr, "vortex-lua: cluster: a command and HOST:PORT expected (%s shows how)", help_command);
+    return EXIT_WRONG;
+  }
+  if (o.previous && strcmp(words[0], "script") != 0) {
+    complain("--previous is for the command script, not for", words[0]);
     return EXIT_WRONG;
   }
   if (strcmp(words[0], "backup") == 0 && count == 3) {

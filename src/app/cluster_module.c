@@ -5,7 +5,9 @@
 #include <lauxlib.h>
 #include <stdlib.h>
 
+#include "app/script_host.h"
 #include "app/service_module.h"
+#include "host/host.h"
 
 /* The upvalue of all functions. */
 static struct cluster *cluster_of(lua_State *L)
@@ -97,7 +99,7 @@ static int l_leave(lua_State *L)
 }
 
 /* Lua: the loader */
-static int open(lua_State *L)
+static int open_module(lua_State *L)
 {
   static const luaL_Reg functions[] = {
       {"set_members", l_set_members},
@@ -109,18 +111,20 @@ static int open(lua_State *L)
       {NULL, NULL},
   };
   luaL_newlibtable(L, functions);
-  lua_pushvalue(L, lua_upvalueindex(1));
+  struct host *host = lua_touserdata(L, lua_upvalueindex(1));
+  lua_pushlightuserdata(L, host_transport(host));
   luaL_setfuncs(L, functions, 1);
-  lua_pushvalue(L, lua_upvalueindex(1));
+  lua_pushlightuserdata(L, host_transport(host));
   luaL_setfuncs(L, app_service_functions, 1);
+  script_host_open(L, host);
   return 1;
 }
 
-void app_cluster_preload(lua_State *L, struct cluster *cluster)
+void app_cluster_preload(lua_State *L, struct host *host)
 {
   luaL_getsubtable(L, LUA_REGISTRYINDEX, LUA_PRELOAD_TABLE);
-  lua_pushlightuserdata(L, cluster);
-  lua_pushcclosure(L, open, 1);
+  lua_pushlightuserdata(L, host);
+  lua_pushcclosure(L, open_module, 1);
   lua_setfield(L, -2, "vortex.host");
   lua_pop(L, 1);
 }

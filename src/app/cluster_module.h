@@ -6,7 +6,7 @@
 
 #include "cluster/cluster.h"
 
-/* Adds the module to package.preload. `cluster` must outlive the Lua state. */
-void app_cluster_preload(lua_State *L, struct cluster *cluster);
+/* Adds the module to package.preload. The member's host must outlive the Lua state. */
+void app_cluster_preload(lua_State *L, struct host *host);
 
 #endif

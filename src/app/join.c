@@ -2,11 +2,16 @@
  * load the script, and each of these may fail. */
 #include "app/join.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "app/call_command.h"
 #include "app/cluster_command.h"
+#include "app/script_host.h"
+#include "host/atomic_file.h"
 #include "lab/run/print.h"
 #include "json/iter.h"
 
@@ -45,6 +50,25 @@ static bool ask(const struct join *j, const struct tls_files *tls, const char *t
   return good;
 }
 
+/* A cluster whose script has been changed sends it along. False: the reason is on stderr. */
+static bool keep_scripts(const char *folder, struct slice reply)
+{
+  struct buf text = {0};
+  bool good = true;
+  if (json_value_string(json_member(reply, SLICE("scripts")), &text)) {
+    int dir = mkdir(folder, 0700) == 0 || errno == EEXIST ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    good = dir >= 0 && atomic_file_write(dir, SCRIPT_HOST_FILE, buf_slice(&text)) == 0;
+    if (!good) {
+      lab_print(stderr, "vortex-lua: --join: %s: %s", folder, strerror(errno));
+    }
+    if (dir >= 0) {
+      close(dir);
+    }
+  }
+  buf_free(&text);
+  return good;
+}
+
 bool join_cluster(struct join *j, struct cluster_config *config, const struct address *address, bool has_folder)
 {
   struct buf fields = {0};
@@ -63,6 +87,7 @@ bool join_cluster(struct join *j, struct cluster_config *config, const struct ad
     buf_append_char(&j->cluster, '\0');
     config->cluster = j->cluster.data;
     config->must_stay = &j->must_stay;
+    good = keep_scripts(config->folder, buf_slice(&reply));
   } else {
     lab_print(stderr, "vortex-lua: --join: %.*s", (int)reply.len, reply.data != NULL ? reply.data : "");
     if (is_unlisted && is_transient(&reply)) {

@@ -33,7 +33,7 @@ static void open_libraries(lua_State *L, void *arg)
   lua_pop(L, 1);
   app_luv_preload(L, arg);
   if (host_transport(arg) != NULL) {
-    app_cluster_preload(L, host_transport(arg));
+    app_cluster_preload(L, arg);
   }
 }
 
@@ -112,6 +112,7 @@ int app_run(const struct options *o, struct cluster_config *cluster)
       .check_reads = o->check != NULL,
       .library = o->library,
       .preload = cluster != NULL ? "vortex.cluster" : NULL,
+      .folder = cluster != NULL ? cluster->folder : NULL,
       .open = open_libraries,
       .open_arg = host,
       .flush = flush,

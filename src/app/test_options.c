@@ -29,13 +29,14 @@
 
 /* Flags of rows, above LAB_GIVEN_*. */
 enum {
-  WITH_REPLAY = 1 << 24, /* says nothing about the run itself, which only the file of --replay may do */
+  WITH_REPLAY = 1 << 23, /* says nothing about the run itself, which only the file of --replay may do */
   THIS_ONCE = 1 << 25,   /* left out of the command that reproduces a run: it chooses seeds, or names an output file */
   GIVEN_SEED = 1 << 26,
   GIVEN_SEEDS = 1 << 27,
   GIVEN_SHRINK = 1 << 28,
   GIVEN_TEST_COUNT = 1 << 29,
   OF_NODE = 1 << 30, /* says how a node is started, so a replay needs it, too */
+  GIVEN_NEMESIS = 1 << 24,
 };
 
 /* ---- values with a syntax of their own ---- */
@@ -318,7 +319,7 @@ static const struct option_row rows[] = {
      .help = "start all nodes in DIR (default: each in an empty\n"
              "folder, which outlasts a kill)"},
     {.help = "\nFaults:"},
-    {"--nemesis", "KIND[:TARGET],...", parse_nemesis, AT(lab),
+    {"--nemesis", "KIND[:TARGET],...", parse_nemesis, AT(lab), .flags = GIVEN_NEMESIS,
      .help = "what happens to the cluster, each on a schedule\n"
              "of its own: partition, partition-oneway, kill,\n"
              "pause, slow, loss, duplicate, clock, disk; or\n"
@@ -329,6 +330,10 @@ static const struct option_row rows[] = {
     {"--nemesis-interval", "SECONDS", option_positive_seconds, RUN(nemesis_interval_ns), .flags = LAB_GIVEN_INTERVAL,
      .help = "mean length of faults and of the time between\n"
              "them (default: 10)"},
+    {"--upgrade", "OLD", option_text, RUN(old_script), .added = true, .flags = WITH_REPLAY | OF_NODE,
+     .help = "the nodes begin with the script OLD, and change to\n"
+             "SCRIPT at a random moment (docs/upgrades.md).\n"
+             "The default of --nemesis is kill,partition then"},
     {.help = "\nSeeds:"},
     {"--seed", "N", parse_seed, AT(first), .flags = THIS_ONCE | GIVEN_SEED, .help = "one run, of this seed (default: a fresh one)"},
     {"--seeds", "N|A-B", parse_seeds, .flags = THIS_ONCE,
@@ -564,18 +569,49 @@ static bool settle_program(struct test_options *o)
   return true;
 }
 
-static bool spares_script(const struct test_options *o)
+static bool spares_script(const struct test_options *o, const char *path)
 {
   const char *const outputs[] = {o->report, o->diagram, o->json, o->junit};
   struct stat script, output;
   for (size_t i = 0; i < sizeof outputs / sizeof *outputs; i++) {
-    if (outputs[i] != NULL && stat(outputs[i], &output) == 0 && stat(o->lab.base.script, &script) == 0 && output.st_dev == script.st_dev &&
+    if (outputs[i] != NULL && stat(outputs[i], &output) == 0 && stat(path, &script) == 0 && output.st_dev == script.st_dev &&
         output.st_ino == script.st_ino) {
       lab_print(stderr, "vortex-lua: %s is the file under test, and would be overwritten", outputs[i]);
       return false;
     }
   }
   return true;
+}
+
+static bool is_script_file(const char *path)
+{
+  struct stat file;
+  const char *why = stat(path, &file) != 0 ? strerror(errno) : S_ISREG(file.st_mode) ? NULL : "a regular file expected";
+  if (why != NULL) {
+    lab_print(stderr, "vortex-lua: --upgrade: %s: %s", path, why);
+  }
+  return why == NULL;
+}
+
+static bool settle_upgrade(struct test_options *o)
+{
+  struct lab_config *c = &o->lab.base;
+  if (o->replay_file != NULL && (c->old_script != NULL) != (c->upgrade_ns > 0)) {
+    lab_print(stderr, "vortex-lua: --replay: %s is a run %s --upgrade OLD", o->replay_file, c->upgrade_ns > 0 ? "with" : "without");
+    return false;
+  }
+  if (c->old_script == NULL) {
+    return true;
+  }
+  if (c->program != NULL) {
+    lab_print(stderr, "vortex-lua: --upgrade is for scripts inside the simulator, not for processes");
+    return false;
+  }
+  if (!(o->given & GIVEN_NEMESIS) && o->replay_file == NULL) {
+    c->faults[c->fault_count++] = (struct sim_fault_spec){.fault = SIM_FAULT_KILL};
+    c->faults[c->fault_count++] = (struct sim_fault_spec){.fault = SIM_FAULT_PARTITION};
+  }
+  return is_script_file(c->old_script) && is_script_file(c->script) && spares_script(o, c->old_script);
 }
 
 /* Under the name maelstrom there is a store, which scripts around it read. */
@@ -611,8 +647,8 @@ static enum options_result parse_all(struct test_options *o, int argc, char **ar
   if (result != OPTIONS_RUN) {
     return result;
   }
-  bool good = take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o) && settle_program(o) && settle_store(o) &&
-              spares_script(o);
+  bool good = take_script(o, argc, argv, skipped + rest) && settle_seeds(o) && settle_replay(o) && settle_program(o) && settle_upgrade(o) &&
+              settle_store(o) && spares_script(o, o->lab.base.script);
   return good ? OPTIONS_RUN : OPTIONS_BAD;
 }
 

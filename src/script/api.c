@@ -76,7 +76,8 @@ static void add_handler(lua_State *L, struct script *s, int type_index)
   if (len == 4 && memcmp(type, "init", 4) == 0) {
     luaL_error(L, "on: \"init\" is answered by the node itself (use vortex.on_init)");
   }
-  if (dict_get(&s->handlers, slice_of(type, len)) != NULL) {
+  struct dict *handlers = &script_version(s)->handlers;
+  if (dict_get(handlers, slice_of(type, len)) != NULL || dict_get(&s->versions.library->handlers, slice_of(type, len)) != NULL) {
     luaL_error(L, "on: there is a handler for \"%s\" already", type);
   }
   struct handler *h = memory_zeroed(1, sizeof *h);
@@ -91,7 +92,7 @@ static void add_handler(lua_State *L, struct script *s, int type_index)
   buf_append_str(&h->ok, "\"type\":");
   int bad = codec_encode(s, L, -1, &h->ok, &error);
   lua_pop(L, 1);
-  dict_put(&s->handlers, slice_of(type, len), h);
+  dict_put(handlers, slice_of(type, len), h);
   if (bad) {
     luaL_error(L, "on: the message type is not UTF-8");
   }
@@ -119,11 +120,11 @@ static int l_on(lua_State *L)
 /* Lua: on_default(fn): handles all types without a handler */
 static int l_on_default(lua_State *L)
 {
-  struct script *s = script_of(L);
+  struct version *v = script_version(script_of(L));
   luaL_checktype(L, 1, LUA_TFUNCTION);
   lua_settop(L, 1);
-  luaL_unref(L, LUA_REGISTRYINDEX, s->default_handler);
-  s->default_handler = luaL_ref(L, LUA_REGISTRYINDEX);
+  luaL_unref(L, LUA_REGISTRYINDEX, v->default_handler);
+  v->default_handler = luaL_ref(L, LUA_REGISTRYINDEX);
   return 0;
 }
 
@@ -138,16 +139,16 @@ static int append_hook(lua_State *L, int list_ref)
 
 static int l_on_init(lua_State *L)
 {
-  struct script *s = script_of(L);
-  if (s->initialized) {
+  const struct version *v = script_version(script_of(L));
+  if (v->init_begun) {
     return luaL_error(L, "on_init: init has been received already");
   }
-  return append_hook(L, s->inits_ref);
+  return append_hook(L, v->inits_ref);
 }
 
 static int l_on_exit(lua_State *L)
 {
-  return append_hook(L, script_of(L)->exits_ref);
+  return append_hook(L, script_version(script_of(L))->exits_ref);
 }
 
 /* ---- sending ---- */
@@ -188,6 +189,7 @@ static void begin_line(lua_State *L, struct script *s, const char *what, enum co
 static int l_send(lua_State *L)
 {
   struct script *s = script_of(L);
+  version_gate(L);
   begin_line(L, s, "send", CODEC_MESSAGE);
   node_line_send(s->node);
   return 0;
@@ -198,6 +200,7 @@ static int l_broadcast(lua_State *L)
 {
   struct script *s = script_of(L);
   luaL_checktype(L, 1, LUA_TTABLE);
+  version_gate(L);
   if (!s->initialized) {
     return luaL_error(L, "broadcast: nothing can be sent before init (use vortex.on_init)");
   }

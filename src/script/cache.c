@@ -51,22 +51,29 @@ static struct buf *keep(struct script_cache *c, struct slice key)
   return compiled;
 }
 
-/* As luaL_loadfilex, but the file may be in UTF-16. It is read once, since it may be a pipe. */
-static int compile_file(lua_State *L, const char *path)
+int script_read_file(const char *path, struct buf *text, const char **step)
 {
-  const char *name = lua_pushfstring(L, "@%s", path);
-  struct buf text = {0};
   FILE *file = fopen(path, "rb");
-  const char *step = file == NULL ? "open" : "read";
+  *step = file == NULL ? "open" : "read";
   while (file != NULL && !feof(file) && !ferror(file)) {
-    char *to = buf_reserve(&text, BUFSIZ);
-    text.len += fread(to, 1, BUFSIZ, file);
+    char *to = buf_reserve(text, BUFSIZ);
+    text->len += fread(to, 1, BUFSIZ, file);
   }
   int error = file == NULL || ferror(file) ? errno : 0;
   if (file != NULL) {
     fclose(file);
   }
-  encoding_to_utf8(&text);
+  encoding_to_utf8(text);
+  return error;
+}
+
+/* As luaL_loadfilex, but the file may be in UTF-16. It is read once, since it may be a pipe. */
+static int compile_file(lua_State *L, const char *path)
+{
+  const char *name = lua_pushfstring(L, "@%s", path);
+  struct buf text = {0};
+  const char *step;
+  int error = script_read_file(path, &text, &step);
   size_t skipped = text.data[0] == '#' ? strcspn(text.data, "\n") : 0; /* "#!…"; its newline stays, for the line numbers */
   int status = error != 0 ? LUA_ERRFILE : luaL_loadbufferx(L, text.data + skipped, text.len - skipped, name, "t");
   buf_free(&text);

@@ -104,8 +104,7 @@ void fsm_decode(struct script *s, lua_State *L, struct slice text)
   codec_decode(s, L, text);
 }
 
-/* Runs `work` and marks that the node waits for its result. */
-static void ask(struct script *s, void (*work)(struct script *, const void *), const void *arg)
+void fsm_ask(struct script *s, void (*work)(struct script *, const void *), const void *arg)
 {
   s->in_fsm_call = true;
   script_turn(s, work, arg);
@@ -239,7 +238,7 @@ int fsm_apply(void *self, void *group, uint64_t index, struct slice command, str
   struct apply_call a = {group, index, command, result, ERROR_CRASH};
   struct apply_call *at = &a;
   result->code = 0;
-  ask(self, apply, &at);
+  fsm_ask(self, apply, &at);
   return a.result;
 }
 
@@ -294,7 +293,7 @@ int fsm_snapshot(void *self, void *group, struct buf *out)
 {
   struct snapshot_call p = {.group = group, .out = out, .result = ERROR_CRASH};
   struct snapshot_call *at = &p;
-  ask(self, save_state, &at);
+  fsm_ask(self, save_state, &at);
   return p.result;
 }
 
@@ -338,6 +337,50 @@ int fsm_restore(void *self, void *group, struct slice state)
 {
   struct snapshot_call p = {.group = group, .text = state, .result = ERROR_CRASH};
   struct snapshot_call *at = &p;
-  ask(self, restore, &at);
+  fsm_ask(self, restore, &at);
   return p.result;
+}
+
+/* ---- migrating ---- */
+
+struct migrate_call {
+  struct raft_api_group *group; /* NULL = there is no state */
+  int ref;                      /* the function, then its result */
+};
+
+/* Lua: (struct migrate_call *) */
+static int migrate_state(lua_State *L)
+{
+  const struct migrate_call *m = lua_touserdata(L, 1);
+  lua_rawgeti(L, LUA_REGISTRYINDEX, m->ref);
+  if (m->group != NULL) {
+    push_state(script_of(L), L, m->group);
+  }
+  lua_call(L, m->group != NULL, 1);
+  if (lua_isnil(L, -1)) {
+    return luaL_error(L, "init or restore returned no state");
+  }
+  lua_rawseti(L, LUA_REGISTRYINDEX, m->ref);
+  return 0;
+}
+
+int fsm_migrate(lua_State *L)
+{
+  struct script *s = script_of(L);
+  struct migrate_call m = {.group = lua_isnoneornil(L, 2) ? NULL : raft_api_check(L, 2)};
+  lua_settop(L, 1);
+  m.ref = luaL_ref(L, LUA_REGISTRYINDEX);
+  int status = run(s, "migrate", migrate_state, &m);
+  lua_rawgeti(L, LUA_REGISTRYINDEX, m.ref);
+  luaL_unref(L, LUA_REGISTRYINDEX, m.ref);
+  if (is_lost(s, status)) {
+    return luaL_error(L, "migrate has run out of time or memory");
+  }
+  if (status == LUA_OK) {
+    return 1;
+  }
+  lua_pushnil(L);
+  script_tostring(s->fsm_thread, -1, NULL);
+  lua_xmove(s->fsm_thread, L, 1);
+  return 2;
 }

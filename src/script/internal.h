@@ -8,6 +8,8 @@
  *   identity.c    vortex.id, ids and peers
  *   raft_api.c    vortex.raft: the Lua interface of Raft groups
  *   fsm.c         state machines of Raft groups: apply, snapshot, restore
+ *   version.c, version_api.c   several scripts in one Lua state (version.h)
+ *   switch.c      which of them applies the entries of a group
  *   read_check.c  checks that functions given to raft:read do not change the state
  *   guard.c       functions that state machines must not call
  *   errors.c      error objects
@@ -41,6 +43,7 @@
 #include "script/limits.h"
 #include "script/map.h"
 #include "script/script.h"
+#include "script/version.h"
 
 #define MESSAGE_MT "vortex.message"
 #define TIMER_MT   "vortex.timer"
@@ -87,6 +90,7 @@ enum task_wait {
   WAIT_PARK,
   WAIT_RAFT, /* for a result from a Raft group */
   WAIT_TRY_RAFT,
+  WAIT_VERSION, /* in version_gate() */
 };
 
 enum task_role {
@@ -108,7 +112,8 @@ struct task {
   int nargs;
   int ref; /* keeps co alive, also while the task is in the pool */
   lua_State *co;
-  void *subject; /* the msg or the timer in slot 1, or NULL */
+  struct version *version; /* NULL = a request that is held */
+  void *subject;           /* the msg or the timer in slot 1, or NULL */
   uint64_t token;
   uint64_t id;            /* number known to scripts through core.task(); 0 = not requested yet */
   struct task *next;      /* in the queue or in the pool */
@@ -152,11 +157,9 @@ struct script {
   bool running_queue;
   struct waiter run_waiter;
 
-  /* handlers and hooks: references into the registry */
-  struct dict handlers;
-  int default_handler; /* LUA_NOREF = none */
-  int inits_ref;       /* a table: the on_init functions in order */
-  int exits_ref;
+  struct versions versions;
+
+  /* references into the registry */
   int randomseed_ref; /* the original math.randomseed, even if the script or host replaces it */
   int module_ref;     /* the table that gets id, ids and peers */
   const void *module_mt;
@@ -232,6 +235,13 @@ struct script {
   struct oom_jump *oom_jump;
 };
 
+/* The version whose code runs. */
+static inline struct version *script_version(const struct script *s)
+{
+  const struct task *t = s->current;
+  return t != NULL ? t->version : s->versions.loading != NULL ? s->versions.loading : s->versions.serving;
+}
+
 /* ---- task.c ---- */
 
 /* Takes a task from the pool. Its stack holds nil as the subject. NULL if SCRIPT_TASKS_MAX tasks are live. */
@@ -255,6 +265,12 @@ void task_run_ready(struct script *s);
 /* Resumes the task with the result of its operation on the node. */
 void task_complete(struct script *s, struct task *t, int status, const struct node_message *reply);
 
+/* Runs the task of script_init_task() to its first wait, and no other task. False: it is NULL or has raised; the reason is pushed on L. */
+bool task_try(struct script *s, struct task *t, lua_State *L);
+
+/* Ends a task that waits for no operation of the node. */
+void task_drop(struct script *s, struct task *t);
+
 /* Frees all tasks. The Lua state must be closed already. */
 void task_free_all(struct script *s);
 
@@ -272,6 +288,9 @@ int task_wait_then(lua_State *L, struct task *t, enum task_wait wait, lua_KFunct
 
 void message_open(struct script *s);
 void message_receive(struct script *s, const struct node_message *message);
+
+/* Queues a request that was held, or holds it again. */
+void message_release(struct script *s, struct task *t);
 
 /* The handler has returned: replies with its result (slot 2 of the task's stack, if any). */
 void message_finish(struct script *s, struct task *t);
@@ -306,7 +325,15 @@ void raft_api_run_on_change(struct script *s, struct raft_api_group *g);
 void raft_api_answer(struct script *s, struct task *t, int status, const struct node_answer *answer);
 void raft_api_changed(void *self, void *group); /* callback for the node (node/behavior.h) */
 
-/* ---- fsm.c: callbacks for the node (node/behavior.h) ---- */
+/* ---- switch.c: callbacks for the node (node/behavior.h) ---- */
+
+int switch_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result);
+int switch_apply_versioned(void *self, void *group, uint64_t index, uint64_t version, struct slice command,
+                           struct node_apply_result *result);
+int switch_snapshot(void *self, void *group, struct buf *out);
+int switch_restore(void *self, void *group, struct slice state);
+
+/* ---- fsm.c: the same for one state machine ---- */
 
 int fsm_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result);
 int fsm_snapshot(void *self, void *group, struct buf *out);
@@ -371,6 +398,23 @@ void mistakes_watch_globals(lua_State *L);
 /* Runs `work` for a call from the node. Handles an out-of-memory error if the allocator can fail, and resets the instruction limit
  * afterwards. */
 void script_turn(struct script *s, void (*work)(struct script *, const void *), const void *arg);
+
+/* Runs a main chunk, which is below its `nargs` arguments, as lua_pcall does without results. */
+int script_run_main(lua_State *L, int nargs);
+
+/* A task for the on_init functions of a version, to be started with one argument. NULL as for task_new. */
+struct task *script_init_task(struct script *s, struct version *v);
+
+void script_run_exits(struct script *s);                    /* the on_exit functions of the serving version */
+void script_push_arg(const struct script *s, lua_State *L); /* a new table for the global `arg` */
+void script_require(lua_State *L, const char *module);      /* pushes it, or raises */
+
+/* Pushes a search path: `pattern` with the folder of this file for each %, and for a symbolic link once more with that of its target. */
+void script_push_beside(lua_State *L, const char *path, const char *pattern);
+#define SCRIPT_LUA_BESIDE "%/?.lua;%/?/init.lua;"
+
+/* Reads a file into an empty buffer, as terminated UTF-8. 0, or an errno; *step is "open" or "read". */
+int script_read_file(const char *path, struct buf *text, const char **step);
 
 /* Removes the watchdog's traceback hook and restores the thread's previous one. */
 void script_unhook(struct script *s);

@@ -11,8 +11,9 @@
 static int search_embedded(lua_State *L)
 {
   const char *module = luaL_checkstring(L, 1);
-  if (strcmp(module, "vortex.core") == 0) {
-    lua_pushcfunction(L, api_open);
+  bool is_core = strcmp(module, "vortex.core") == 0;
+  if (is_core || strcmp(module, "vortex.upgrade.core") == 0) {
+    lua_pushcfunction(L, is_core ? api_open : version_api_open);
     lua_pushliteral(L, "built in");
     return 2;
   }

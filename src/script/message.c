@@ -409,11 +409,57 @@ static void unknown(struct script *s, const struct node_message *in)
   buf_free(&text);
 }
 
+#define INIT_FAILED "on_init of the script has failed on this member"
+
+static bool holds_requests(const struct script *s)
+{
+  return s->versions.holds_requests || s->versions.serving->stage == VERSION_STARTING;
+}
+
+/* Puts the handler's call behind the msg on the task's stack. */
+static void push_call(struct task *t, struct version *v, const struct handler *handler)
+{
+  t->version = v;
+  lua_rawgeti(t->co, LUA_REGISTRYINDEX, handler != NULL ? handler->ref : v->default_handler);
+  lua_pushvalue(t->co, 1);
+}
+
+void message_release(struct script *s, struct task *t)
+{
+  struct version *v = s->versions.serving;
+  struct message *m = t->subject;
+  struct slice type = message_type(m);
+  m->handler = dict_get(&v->handlers, type);
+  if (holds_requests(s)) {
+    version_hold(s, t);
+  } else if (v->stage == VERSION_FAILED) {
+    answer_error(s, m, error_protocol_code(ERROR_UNAVAILABLE), SLICE(INIT_FAILED));
+    task_drop(s, t);
+  } else if (m->handler == NULL && v->default_handler == LUA_NOREF) {
+    buf_clear(&s->encoded);
+    buf_printf(&s->encoded, "no handler for type \"%.*s\"", (int)type.len, type.ptr);
+    answer_error(s, m, error_protocol_code(ERROR_NOT_SUPPORTED), buf_slice(&s->encoded));
+    task_drop(s, t);
+  } else {
+    push_call(t, v, m->handler);
+    task_enqueue(s, t, 1);
+  }
+}
+
 void message_receive(struct script *s, const struct node_message *in)
 {
-  struct handler *handler = dict_get(&s->handlers, in->type);
-  if (handler == NULL && s->default_handler == LUA_NOREF) {
+  struct version *v = s->versions.serving;
+  struct handler *handler = dict_get(&v->handlers, in->type);
+  if (handler == NULL && (handler = dict_get(&s->versions.library->handlers, in->type)) != NULL) {
+    v = s->versions.library;
+  }
+  bool may_run = v == s->versions.library || (v->stage == VERSION_SERVING && !s->versions.holds_requests);
+  if (may_run && handler == NULL && v->default_handler == LUA_NOREF) {
     unknown(s, in);
+    return;
+  }
+  if (!may_run && s->live >= SCRIPT_TASKS_MAX / 2) { /* the change itself needs tasks */
+    refuse(s, in, ERROR_UNAVAILABLE, SCRIPT_CHANGING);
     return;
   }
   struct task *t = task_new(s, ROLE_HANDLER);
@@ -427,7 +473,11 @@ void message_receive(struct script *s, const struct node_message *in)
   lua_State *L = t->co;
   lua_settop(L, 0);
   t->subject = push_message(s, L, in, handler);
-  lua_rawgeti(L, LUA_REGISTRYINDEX, handler != NULL ? handler->ref : s->default_handler);
-  lua_pushvalue(L, 1);
-  task_start(s, t, 1);
+  if (may_run) {
+    push_call(t, v, handler);
+    task_start(s, t, 1);
+  } else {
+    t->version = NULL;
+    message_release(s, t);
+  }
 }

@@ -49,7 +49,7 @@ void mistakes_locate_function(lua_State *L, int index, struct position *out)
 
 const char *script_handler_position(const struct script *s, struct slice type)
 {
-  const struct handler *h = dict_get(&s->handlers, type);
+  const struct handler *h = dict_get(&s->versions.serving->handlers, type);
   return h != NULL && h->position.text[0] != '\0' ? h->position.text : NULL;
 }
 
@@ -155,8 +155,8 @@ static int create_global(lua_State *L)
   bool is_new = name.len > 0 && dict_put(&s->globals, name, s) == NULL;
   struct position where;
   lua_Debug frame;
-  if (is_new && s->started && mistakes_locate(L, &where) == 1 && lua_getstack(L, 1, &frame) && lua_getinfo(L, "S", &frame) &&
-      strcmp(frame.what, "main") != 0) {
+  if (is_new && script_version(s)->init_ended && mistakes_locate(L, &where) == 1 && lua_getstack(L, 1, &frame) &&
+      lua_getinfo(L, "S", &frame) && strcmp(frame.what, "main") != 0) {
     mistakes_report(s, SCRIPT_GLOBAL, &where,
                     "\"%s\" is a new global variable, which all requests share: write local, or assign it in the main chunk first",
                     name.ptr);

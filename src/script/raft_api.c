@@ -11,18 +11,23 @@
 
 /* ---- operations ---- */
 
-static struct raft_api_group *check_group(lua_State *L)
+struct raft_api_group *raft_api_check(lua_State *L, int index)
 {
-  struct raft_api_group **handle = lua_touserdata(L, 1);
-  if (handle != NULL && lua_getmetatable(L, 1)) {
+  struct raft_api_group **handle = lua_touserdata(L, index);
+  if (handle != NULL && lua_getmetatable(L, index)) {
     bool same = lua_topointer(L, -1) == script_of(L)->group_mt;
     lua_pop(L, 1);
     if (same) {
       return *handle;
     }
   }
-  luaL_typeerror(L, 1, GROUP_MT);
+  luaL_typeerror(L, index, GROUP_MT);
   return NULL;
+}
+
+static struct raft_api_group *check_group(lua_State *L)
+{
+  return raft_api_check(L, 1);
 }
 
 static enum task_wait wait_kind(lua_State *L)
@@ -41,8 +46,7 @@ static struct task *check_task(lua_State *L, struct raft_api_group *g)
   return t;
 }
 
-/* Lua: group:propose(command, {timeout =}) -> what apply returned */
-static int propose(lua_State *L)
+static inline int propose_as(lua_State *L, bool is_switch)
 {
   struct script *s = script_of(L);
   struct raft_api_group *g = check_group(L);
@@ -56,8 +60,20 @@ static int propose(lua_State *L)
     return luaL_error(L, "%s: command%s: %s", script_call_name(L), error.path, error.reason);
   }
   t->reads = false;
-  t->token = node_group_propose(g->group, buf_slice(&s->encoded), timeout_ns, &t->waiter);
+  t->token = node_group_propose_versioned(g->group, is_switch ? SCRIPT_SWITCH : g->version->number, buf_slice(&s->encoded), timeout_ns,
+                                          &t->waiter);
   return task_wait(L, t, wait_kind(L));
+}
+
+/* Lua: group:propose(command, {timeout =}) -> what apply returned */
+static int propose(lua_State *L)
+{
+  return propose_as(L, false);
+}
+
+int raft_api_propose_switch(lua_State *L)
+{
+  return propose_as(L, true);
 }
 
 /* Continues group:read once the state may be read, or after an error. The stack holds group and function; after an error of try_read
@@ -75,6 +91,11 @@ static int read_now(lua_State *L, int status, lua_KContext ctx)
     return 2;
   }
   struct raft_api_group *g = check_group(L);
+  if (g->opener->machine != g) { /* the function was written for another state */
+    lua_pushnil(L);
+    errors_push(L, error_protocol_code(ERROR_UNAVAILABLE), NULL, SLICE(SCRIPT_CHANGING), false);
+    return script_call_is_try(L) ? 2 : lua_error(L);
+  }
   fsm_push_state(L, g);
   if (s->config.check_reads) {
     read_check_begin(s, L, g, 2);
@@ -207,6 +228,7 @@ static struct raft_api_group *check_open(lua_State *L, const char *what)
 {
   struct raft_api_group *g = check_group(L);
   if (g->group == NULL) {
+    version_gate(L);
     luaL_error(L, "%s: this script is not run as a node", what);
   }
   return g;
@@ -277,10 +299,9 @@ void raft_api_changed(void *self, void *group)
   }
 }
 
-void raft_api_run_on_change(struct script *s, struct raft_api_group *g)
+static void queue_watchers(struct script *s, struct raft_api_group *g)
 {
   lua_State *L = s->L;
-  g->change_due = false;
   lua_rawgeti(L, LUA_REGISTRYINDEX, g->watchers_ref);
   lua_Integer n = node_state(s->node) == NODE_RUNNING ? (lua_Integer)lua_rawlen(L, -1) : 0;
   for (lua_Integer i = 1; i <= n; i++) {
@@ -289,12 +310,23 @@ void raft_api_run_on_change(struct script *s, struct raft_api_group *g)
       node_log(s->node, LOG_ERROR, "on_change did not run: %d tasks are waiting already", SCRIPT_TASKS_MAX);
       break;
     }
+    t->version = g->version;
     lua_rawgeti(L, -1, i);
     lua_xmove(L, t->co, 1);
     push_status(s, t->co, g);
     task_enqueue(s, t, 1);
   }
   lua_pop(L, 1);
+}
+
+void raft_api_run_on_change(struct script *s, struct raft_api_group *g)
+{
+  g->change_due = false;
+  for (struct raft_api_group *one = s->groups; one != NULL; one = one->next) {
+    if (one->opener == g && (one->version == s->versions.serving || one->version == s->versions.library)) {
+      queue_watchers(s, one);
+    }
+  }
   task_run_ready(s);
 }
 
@@ -351,6 +383,27 @@ static lua_Number number_field(lua_State *L, const char *field)
   return number;
 }
 
+struct raft_api_group *raft_api_find(const struct script *s, const char *name)
+{
+  struct raft_api_group *g = s->groups;
+  while (g != NULL && (g->opener != g || strcmp(g->name, name) != 0)) {
+    g = g->next;
+  }
+  return g;
+}
+
+/* Takes over the group of this name if another version of the script has opened it. */
+static bool take_over(struct raft_api_group *g)
+{
+  struct raft_api_group *opener = raft_api_find(g->script, g->name);
+  if (opener == NULL || opener->version == g->version || opener->version == g->script->versions.library) {
+    return false;
+  }
+  g->opener = opener;
+  g->group = opener->group;
+  return true;
+}
+
 /* Declares the group to the node. The options are at 1. */
 static void declare(lua_State *L, struct raft_api_group *g)
 {
@@ -372,6 +425,17 @@ static void declare(lua_State *L, struct raft_api_group *g)
     lua_error(L);
   }
   lua_pop(L, 2);
+  g->opener = g;
+  g->machine = g->version->number == 0 ? g : NULL; /* otherwise its log says who begins */
+}
+
+int raft_api_open(lua_State *L)
+{
+  struct raft_api_group *g = raft_api_check(L, 2);
+  if (g->group == NULL && !take_over(g)) {
+    declare(L, g);
+  }
+  return 0;
 }
 
 int raft_api_declare(lua_State *L)
@@ -379,6 +443,11 @@ int raft_api_declare(lua_State *L)
   struct script *s = script_of(L);
   luaL_checktype(L, 1, LUA_TTABLE);
   lua_settop(L, 1);
+  struct version *v = script_version(s);
+  if (v->stage != VERSION_LOADED && v->number > 0) {
+    return luaL_error(L, "raft: a script that replaces another declares its groups before on_init waits or sends");
+  }
+  s->versions.has_late_groups |= v->stage != VERSION_LOADED && (s->init_yielded || s->started || s->versions.has_sent);
   lua_getfield(L, 1, "name");
   size_t len;
   const char *name = luaL_optlstring(L, -1, "main", &len);
@@ -389,6 +458,7 @@ int raft_api_declare(lua_State *L)
   s->groups = g;
   g->waiter.kind = WAITER_GROUP;
   g->script = s;
+  g->version = v;
   g->name = memory_must(malloc(len + 1));
   memcpy(g->name, name, len + 1);
   g->init_ref = function_ref(L, "init");
@@ -402,7 +472,7 @@ int raft_api_declare(lua_State *L)
   push_meta(L);
   lua_setmetatable(L, -2);
   fsm_open(s);
-  if (s->node != NULL) {
+  if (s->node != NULL && !take_over(g) && v->stage != VERSION_LOADED) {
     declare(L, g);
   }
   return 1;
@@ -413,6 +483,7 @@ void raft_api_close(struct script *s)
   while (s->groups != NULL) {
     struct raft_api_group *g = s->groups;
     s->groups = g->next;
+    buf_free(&g->head);
     free(g->name);
     free(g);
   }

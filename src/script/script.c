@@ -25,6 +25,9 @@ struct node *script_node(const struct script *s)
 
 void script_log(struct script *s, enum log_level level, struct slice text)
 {
+  if (s->versions.is_trial) {
+    return;
+  }
   if (s->node != NULL) {
     node_log_text(s->node, level, text);
   } else if (s->config.log != NULL) {
@@ -106,19 +109,12 @@ static void warned(void *arg, const char *piece, int tocont)
   }
 }
 
-static int new_list(lua_State *L)
-{
-  lua_newtable(L);
-  return luaL_ref(L, LUA_REGISTRYINDEX);
-}
-
 struct script *script_new(const struct script_config *config)
 {
   struct script *s = memory_must(calloc(1, sizeof *s));
   s->config = *config;
   s->config.rpc_timeout_ns = config->rpc_timeout_ns != 0 ? config->rpc_timeout_ns : NODE_S_NS;
   s->queue_last = &s->queue_first;
-  s->default_handler = LUA_NOREF;
   s->module_ref = LUA_NOREF;
   s->check_ref = LUA_NOREF;
   s->collect_waiter.kind = WAITER_COLLECT;
@@ -126,7 +122,6 @@ struct script *script_new(const struct script_config *config)
   script_alloc_init(&s->alloc);
   map_init(&s->by_id);
   map_init(&s->by_thread);
-  dict_init(&s->handlers);
   bool own = config->alloc == NULL;
   lua_State *L = (config->newstate != NULL ? config->newstate : lua_newstate)(own ? script_alloc_realloc : config->alloc,
                                                                               own ? &s->alloc : config->alloc_arg);
@@ -148,8 +143,7 @@ struct script *script_new(const struct script_config *config)
   lua_getfield(L, -1, "randomseed");
   s->randomseed_ref = luaL_ref(L, LUA_REGISTRYINDEX);
   lua_pop(L, 1);
-  s->inits_ref = new_list(L);
-  s->exits_ref = new_list(L);
+  versions_open(s);
   codec_open(s);
   errors_open(s);
   message_open(s);
@@ -173,13 +167,7 @@ static void free_rest(struct script *s)
 {
   task_free_all(s);
   raft_api_close(s);
-  for (size_t i = dict_next(&s->handlers, 0); i < s->handlers.cap; i = dict_next(&s->handlers, i + 1)) {
-    struct handler *h = s->handlers.slots[i].value;
-    buf_free(&h->ok);
-    free(h->name);
-    free(h);
-  }
-  dict_free(&s->handlers);
+  versions_close(s);
   dict_free(&s->globals);
   map_free(&s->by_id);
   map_free(&s->by_thread);
@@ -247,39 +235,40 @@ static struct slice folder_of(const char *path)
   return slash == NULL ? SLICE(".") : slash == path ? SLICE("/") : slice_of(path, (size_t)(slash - path));
 }
 
-static void prefix_path(lua_State *L, const char *field, struct slice folder, const char *pattern)
+static void add_beside(luaL_Buffer *text, const char *path, const char *pattern)
+{
+  struct slice folder = folder_of(path);
+  for (const char *p = pattern; *p != '\0'; p++) {
+    luaL_addlstring(text, *p == '%' ? folder.ptr : p, *p == '%' ? folder.len : 1);
+  }
+}
+
+void script_push_beside(lua_State *L, const char *path, const char *pattern)
+{
+  struct stat file;
+  char target[PATH_MAX];
+  luaL_Buffer text;
+  luaL_buffinit(L, &text);
+  add_beside(&text, path, pattern);
+  if (lstat(path, &file) == 0 && S_ISLNK(file.st_mode) && realpath(path, target) != NULL) {
+    add_beside(&text, target, pattern);
+  }
+  luaL_pushresult(&text);
+}
+
+/* Lets `require` look beside this file first. */
+static void search_beside(lua_State *L, const char *path, const char *field, const char *pattern)
 {
   lua_getglobal(L, "package");
-  struct buf text = {0};
-  const char *p = pattern;
-  for (; *p != '\0'; p++) {
-    if (*p == '%') {
-      buf_append_slice(&text, folder);
-    } else {
-      buf_append_char(&text, *p);
-    }
-  }
-  lua_getfield(L, -1, field);
-  size_t len;
-  const char *old = lua_tolstring(L, -1, &len);
-  buf_append(&text, old, len);
-  lua_pushlstring(L, text.data, text.len);
-  lua_setfield(L, -3, field);
-  lua_pop(L, 2);
-  buf_free(&text);
+  script_push_beside(L, path, pattern);
+  lua_getfield(L, -2, field);
+  lua_concat(L, 2);
+  lua_setfield(L, -2, field);
+  lua_pop(L, 1);
 }
 
-/* Lets `require` look in the folder of this file first. */
-static void search_beside(lua_State *L, const char *path)
+void script_push_arg(const struct script *s, lua_State *L)
 {
-  prefix_path(L, "path", folder_of(path), "%/?.lua;%/?/init.lua;");
-  prefix_path(L, "cpath", folder_of(path), "%/?.so;");
-}
-
-/* Sets the global `arg` and pushes the script's arguments. Returns their number. */
-static int push_arguments(struct script *s)
-{
-  lua_State *L = s->L;
   lua_createtable(L, s->config.argc, 1);
   /* lua_pushstring caches strings by address, so its allocations would differ between runs */
   lua_pushlstring(L, s->config.path, strlen(s->config.path));
@@ -288,20 +277,32 @@ static int push_arguments(struct script *s)
     lua_pushlstring(L, s->config.argv[i], strlen(s->config.argv[i]));
     lua_rawseti(L, -2, i + 1);
   }
+}
+
+/* Sets the global `arg` and pushes the script's arguments. Returns their number. */
+static int push_arguments(struct script *s)
+{
+  lua_State *L = s->L;
+  script_push_arg(s, L);
   lua_setglobal(L, "arg");
-  luaL_checkstack(L, s->config.argc + 1, "too many arguments");
+  luaL_checkstack(L, s->config.argc + 2, "too many arguments");
   for (int i = 0; i < s->config.argc; i++) {
     lua_pushlstring(L, s->config.argv[i], strlen(s->config.argv[i]));
   }
   return s->config.argc;
 }
 
+void script_require(lua_State *L, const char *module)
+{
+  lua_getglobal(L, "require");
+  lua_pushlstring(L, module, strlen(module));
+  lua_call(L, 1, 1);
+}
+
 /* Starts a service with the functions create and step, which the main chunk has returned. Lua: (service) */
 static int start_service(lua_State *L)
 {
-  lua_getglobal(L, "require");
-  lua_pushliteral(L, "vortex.step");
-  lua_call(L, 1, 1);
+  script_require(L, "vortex.step");
   lua_getfield(L, -1, "start");
   lua_pushvalue(L, 1);
   lua_call(L, 1, 0);
@@ -327,34 +328,50 @@ static int run_main(lua_State *L)
   return 0;
 }
 
+int script_run_main(lua_State *L, int nargs)
+{
+  int base = lua_gettop(L) - nargs;
+  lua_pushcfunction(L, traceback);
+  lua_pushcfunction(L, run_main);
+  lua_rotate(L, base, 2);
+  script_of(L)->loading = true;
+  int status = lua_pcall(L, 1 + nargs, 0, base);
+  script_of(L)->loading = false;
+  lua_remove(L, base);
+  return status;
+}
+
+/* Lua: () -> whether the script of the data folder runs instead of the file */
+static int load_library(lua_State *L)
+{
+  struct script *s = script_of(L);
+  script_require(L, "vortex");
+  if (s->config.preload != NULL) {
+    s->versions.loading = s->versions.library;
+    script_require(L, s->config.preload);
+    s->versions.loading = NULL;
+  }
+  if (s->config.folder == NULL) {
+    return 0;
+  }
+  script_require(L, "vortex.upgrade.folder");
+  lua_getfield(L, -1, "open");
+  lua_pushstring(L, s->config.folder);
+  lua_call(L, 1, 1);
+  return 1;
+}
+
 int script_load(struct script *s, struct buf *message)
 {
   lua_State *L = s->L;
-  struct stat file;
-  char target[PATH_MAX];
-  if (lstat(s->config.path, &file) == 0 && S_ISLNK(file.st_mode) && realpath(s->config.path, target) != NULL) {
-    search_beside(L, target);
-  }
-  search_beside(L, s->config.path);
-  /* Loaded without a traceback: an error here concerns the command line (--check), not the script. */
-  lua_getglobal(L, "require");
-  lua_pushliteral(L, "vortex");
-  int status = lua_pcall(L, 1, 0, 0);
-  if (status == LUA_OK && s->config.preload != NULL) {
-    lua_getglobal(L, "require");
-    lua_pushstring(L, s->config.preload);
-    status = lua_pcall(L, 1, 0, 0);
-  }
-  if (status == LUA_OK) {
-    lua_pushcfunction(L, traceback);
-    lua_pushcfunction(L, run_main);
+  search_beside(L, s->config.path, "path", SCRIPT_LUA_BESIDE);
+  search_beside(L, s->config.path, "cpath", "%/?.so;");
+  /* Loaded without a traceback: an error here concerns the command line (--check) or the folder, not the script. */
+  lua_pushcfunction(L, load_library);
+  int status = lua_pcall(L, 0, 1, 0);
+  if (status == LUA_OK && !lua_toboolean(L, -1)) {
     status = script_load_file(L, s->config.path);
-  }
-  if (status == LUA_OK) {
-    int n = push_arguments(s);
-    s->loading = true;
-    status = lua_pcall(L, 1 + n, 0, 1);
-    s->loading = false;
+    status = status == LUA_OK ? script_run_main(L, push_arguments(s)) : status;
   }
   if (status != LUA_OK) {
     stdlib_flush(s);
@@ -388,6 +405,17 @@ static int run_inits(lua_State *L)
   return run_hooks(L, LUA_OK, 1);
 }
 
+struct task *script_init_task(struct script *s, struct version *v)
+{
+  struct task *t = task_new(s, ROLE_INIT);
+  v->init_begun = true;
+  if (t != NULL) {
+    lua_pushcfunction(t->co, run_inits);
+    lua_rawgeti(t->co, LUA_REGISTRYINDEX, v->inits_ref);
+  }
+  return t;
+}
+
 void script_turn(struct script *s, void (*work)(struct script *, const void *), const void *arg)
 {
   if (s->config.alloc == NULL) {
@@ -407,14 +435,12 @@ static void init(struct script *s, const void *arg)
   (void)arg;
   s->initialized = true;
   identity_publish(s);
-  struct task *t = task_new(s, ROLE_INIT);
+  struct task *t = script_init_task(s, s->versions.file);
   if (t == NULL) { /* the main chunk has spawned SCRIPT_TASKS_MAX tasks */
     node_log(s->node, LOG_ERROR, "on_init cannot run: %d tasks are waiting already", SCRIPT_TASKS_MAX);
     s->init_failed = true;
     return;
   }
-  lua_pushcfunction(t->co, run_inits);
-  lua_rawgeti(t->co, LUA_REGISTRYINDEX, s->inits_ref);
   task_start(s, t, 1);
 }
 
@@ -494,16 +520,15 @@ static void on_answer(void *self, uint64_t token, void *tag, int status, const s
 static bool on_busy(void *self)
 {
   struct script *s = self;
-  return s->live > 0 && !s->unusable;
+  return s->live > s->versions.held_count && !s->unusable;
 }
 
-static void stop(struct script *s, const void *arg)
+void script_run_exits(struct script *s)
 {
-  (void)arg;
   lua_State *L = s->L;
   stdlib_flush(s);
   lua_pushcfunction(L, traceback);
-  lua_rawgeti(L, LUA_REGISTRYINDEX, s->exits_ref);
+  lua_rawgeti(L, LUA_REGISTRYINDEX, s->versions.serving->exits_ref);
   lua_Integer n = (lua_Integer)lua_rawlen(L, -1);
   for (lua_Integer i = 1; i <= n; i++) {
     lua_rawgeti(L, -1, i);
@@ -513,6 +538,12 @@ static void stop(struct script *s, const void *arg)
   }
   lua_pop(L, 2);
   stdlib_flush(s);
+}
+
+static void stop(struct script *s, const void *arg)
+{
+  (void)arg;
+  script_run_exits(s);
 }
 
 static void on_stop(void *self)
@@ -529,7 +560,8 @@ static size_t on_memory(void *self)
 static const char *on_name(void *self)
 {
   const struct script *s = self;
-  return s->config.path;
+  const struct buf *name = &s->versions.serving->name;
+  return name->len > 0 ? name->data : s->config.path;
 }
 
 struct node_behavior script_behavior(struct script *s)
@@ -539,9 +571,10 @@ struct node_behavior script_behavior(struct script *s)
       .init = on_init,
       .message = on_message,
       .complete = on_complete,
-      .apply = fsm_apply,
-      .snapshot = fsm_snapshot,
-      .restore = fsm_restore,
+      .apply = switch_apply,
+      .apply_versioned = switch_apply_versioned,
+      .snapshot = switch_snapshot,
+      .restore = switch_restore,
       .child_running = collector_copied,
       .memory = on_memory,
       .name = on_name,

@@ -18,6 +18,9 @@
 
 #define SCRIPT_TASKS_MAX 10000 /* limit of live tasks; beyond it, requests are answered with error 11 and spawn raises */
 
+#define SCRIPT_SWITCH   ((UINT64_C(1) << 53) - 1) /* version (replica/group.h) of the commands that switch a group to another script */
+#define SCRIPT_CHANGING "the script is being changed: try again" /* text of error 11 for a command of another script than its group's */
+
 enum script_mistake_kind {
   SCRIPT_UNANSWERED,  /* a handler returned nothing, and the script has dropped the msg. Once per type */
   SCRIPT_RAISED,      /* an uncaught Lua error in a task or in a state machine function */
@@ -42,6 +45,7 @@ struct script_config {
   bool check_reads;        /* checks that functions given to raft:read do not change the state; the node stops if one does (read_check.c) */
   const char *library;     /* folder searched before the embedded library; NULL = none */
   const char *preload;     /* a library module to load before the script; NULL = none */
+  const char *folder;      /* data folder of a member: the script that it keeps runs instead of `path`. NULL = none */
   lua_Alloc alloc;         /* NULL = the built-in one, which aborts when out of memory; another one may return NULL */
   void *alloc_arg;
 
@@ -102,6 +106,9 @@ void script_attach(struct script *s, struct node *n);
  * cannot be opened its path and the reason. */
 int script_load(struct script *s, struct buf *message);
 
+/* As behavior.restore, for the state of another script: it passes through this one's `migrate`. */
+int script_adopt(void *self, void *group, struct slice state);
+
 /* Runs the tasks that have become runnable. Call it after Lua code has run outside of the node's calls, such as a callback of a library
  * on the shared event loop. */
 void script_run_ready(struct script *s);
@@ -109,7 +116,8 @@ void script_run_ready(struct script *s);
 /* Logs an error raised by a callback. The error is on top of L's stack and is popped. */
 void script_report(struct script *s, lua_State *L, const char *where);
 
-/* Appends a hash of the script's file and of the modules it has loaded, so that cluster members can compare them. Reads the files again. */
+/* Appends a hash of the script's file and of the modules it has loaded, so that cluster members can compare them. The first call reads the
+ * files again. If config.folder has a script, it is the hash of the cluster's first one. */
 void script_hash(struct script *s, struct buf *out);
 
 /* File and first line of the handler for a type, "service.lua:3"; NULL = there is none. Borrowed for the script's life. */

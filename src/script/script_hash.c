@@ -58,7 +58,7 @@ static int hash_modules(lua_State *L)
   return 1;
 }
 
-void script_hash(struct script *s, struct buf *out)
+static void hash_files(struct script *s, struct buf *out)
 {
   lua_State *L = script_lua(s);
   uint64_t hash = mix_file(0, s->config.path);
@@ -68,4 +68,12 @@ void script_hash(struct script *s, struct buf *out)
   }
   lua_pop(L, 1);
   buf_printf(out, "%016" PRIx64, hash);
+}
+
+void script_hash(struct script *s, struct buf *out)
+{
+  if (s->versions.first_hash.len == 0) {
+    hash_files(s, &s->versions.first_hash);
+  }
+  buf_append_slice(out, buf_slice(&s->versions.first_hash));
 }

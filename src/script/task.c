@@ -31,6 +31,7 @@ struct task *task_new(struct script *s, enum task_role role)
   t->state = TASK_READY;
   t->wait = WAIT_NONE;
   t->role = role;
+  t->version = script_version(s);
   t->raise = false;
   t->out_of_memory = false;
   t->subject = NULL;
@@ -107,23 +108,6 @@ void task_log_error(struct script *s, struct task *t, const char *what, struct p
   lua_pop(L, 1);
 }
 
-static void init_ended(struct script *s, bool failed)
-{
-  if (failed) {
-    s->init_failed = true;
-    /* The init callback has returned before, so the node has to be told. */
-    if (s->init_yielded) {
-      node_fail(s->node);
-    }
-    return;
-  }
-  s->started = true;
-  timer_arm_pending(s);
-  if (s->init_yielded) {
-    node_ready(s->node);
-  }
-}
-
 /* Handles the normal end of a task. */
 static void returned(struct script *s, struct task *t)
 {
@@ -135,7 +119,7 @@ static void returned(struct script *s, struct task *t)
     timer_finish(s, t->subject);
     break;
   case ROLE_INIT:
-    init_ended(s, false);
+    version_init_ended(s, t->version, false);
     break;
   case ROLE_SPAWNED:
     break;
@@ -192,7 +176,7 @@ static void raised(struct script *s, struct task *t)
       node_log(s->node, LOG_INFO, "on_init did not end before the node");
     } else {
       task_log_error(s, t, "on_init", t->origin);
-      init_ended(s, true);
+      version_init_ended(s, t->version, true);
     }
     break;
   case ROLE_SPAWNED:
@@ -210,6 +194,40 @@ static void raised(struct script *s, struct task *t)
   if (t->out_of_memory) {
     lua_gc(s->L, LUA_GCCOLLECT);
   }
+}
+
+void task_drop(struct script *s, struct task *t)
+{
+  lua_resetthread(t->co);
+  release(s, t);
+}
+
+bool task_try(struct script *s, struct task *t, lua_State *L)
+{
+  int nres;
+  if (t == NULL) {
+    lua_pushliteral(L, "on_init cannot run: too many tasks are waiting");
+    return false;
+  }
+  s->current = t;
+  int status = lua_resume(t->co, L, 1, &nres);
+  s->current = NULL;
+  if (status == LUA_OK) {
+    returned(s, t);
+    return true;
+  }
+  if (status == LUA_YIELD && t->wait == WAIT_VERSION) {
+    task_enqueue(s, t, 0);
+    return true;
+  }
+  if (status == LUA_YIELD) {
+    lua_pushliteral(L, "it has yielded, or was stopped");
+  } else {
+    lua_xmove(t->co, L, 1);
+  }
+  lua_pushfstring(L, "error in on_init: %s", mistakes_explain(L, t->co, &t->origin));
+  task_drop(s, t);
+  return false;
 }
 
 /* Runs a task until it yields or ends. */
@@ -234,6 +252,11 @@ static void run(struct script *s, struct task *t, int nargs)
   } else if (t->wait == WAIT_NONE) {
     lua_pushliteral(s->L, "coroutine.yield in a task: nothing would resume it (only vortex's own waiting calls yield a task)");
     raised(s, t);
+  } else if (t->wait == WAIT_VERSION) { /* its version is over */
+    if (t->role == ROLE_TIMER) {
+      timer_finish(s, t->subject);
+    }
+    task_drop(s, t);
   } else {
     t->state = t->wait == WAIT_PARK ? TASK_PARKED : TASK_WAITING;
   }
@@ -243,6 +266,10 @@ void task_enqueue(struct script *s, struct task *t, int nargs)
 {
   t->state = TASK_READY;
   t->nargs = nargs;
+  if (t->version->stage == VERSION_LOADED) {
+    version_hold(s, t);
+    return;
+  }
   t->next = NULL;
   *s->queue_last = t;
   s->queue_last = &t->next;
@@ -345,6 +372,8 @@ struct task *task_check_yield(lua_State *L, const char *what, int level)
     cannot_wait(L, level, what, "cannot wait inside a coroutine of the script's own (use vortex.spawn instead of coroutine.wrap)");
   } else if (!lua_isyieldable(L)) {
     cannot_wait(L, level, what, "cannot wait here: below raft:read, table.sort, string.gsub, a metamethod, require or another C function");
+  } else if (t->version->stage != VERSION_SERVING) {
+    version_gate(L);
   }
   return t;
 }

@@ -10,6 +10,7 @@
 
 struct script_timer {
   struct waiter waiter; /* first, so that a pointer to it is a pointer to the timer */
+  struct version *version;
   uint64_t delay_ns;
   bool repeats;
   bool cancelled;
@@ -48,6 +49,10 @@ static void arm(struct script *s, struct script_timer *timer)
 void timer_complete(struct script *s, struct script_timer *timer)
 {
   timer->armed = false;
+  if (timer->version->stage == VERSION_RETIRED && (timer->repeats || version_is_over(s, timer->version))) {
+    unpin(s, timer);
+    return;
+  }
   struct task *t = node_state(s->node) == NODE_RUNNING ? task_new(s, ROLE_TIMER) : NULL;
   if (t == NULL) {
     if (node_state(s->node) == NODE_RUNNING) {
@@ -57,6 +62,7 @@ void timer_complete(struct script *s, struct script_timer *timer)
     return;
   }
   timer->running = true;
+  t->version = timer->version;
   t->subject = timer;
   lua_settop(t->co, 0);
   lua_rawgeti(t->co, LUA_REGISTRYINDEX, timer->pin);
@@ -74,19 +80,27 @@ void timer_finish(struct script *s, struct script_timer *timer)
   }
 }
 
+/* Timers begin when on_init has ended. */
+static bool may_be_set(const struct script *s, const struct script_timer *timer)
+{
+  return s->started && (timer->version->stage == VERSION_SERVING || timer->version->stage == VERSION_RETIRED);
+}
+
 void timer_arm_pending(struct script *s)
 {
-  struct script_timer *timer = s->pending_timers;
-  s->pending_timers = NULL;
-  while (timer != NULL) {
-    struct script_timer *next = timer->next_pending;
-    timer->next_pending = NULL;
-    if (timer->cancelled) {
+  struct script_timer **link = &s->pending_timers;
+  while (*link != NULL) {
+    struct script_timer *timer = *link;
+    if (!may_be_set(s, timer)) {
+      link = &timer->next_pending;
+      continue;
+    }
+    *link = timer->next_pending;
+    if (timer->cancelled || timer->version->stage == VERSION_RETIRED) {
       unpin(s, timer);
     } else {
       arm(s, timer);
     }
-    timer = next;
   }
 }
 
@@ -99,13 +113,13 @@ static int timer_new(lua_State *L, bool repeats)
     return luaL_argerror(L, 1, "a period must be above 0");
   }
   struct script_timer *timer = lua_newuserdatauv(L, sizeof *timer, 1);
-  *timer = (struct script_timer){.waiter = {WAITER_TIMER}, .delay_ns = delay_ns, .repeats = repeats};
+  *timer = (struct script_timer){.waiter = {WAITER_TIMER}, .version = script_version(s), .delay_ns = delay_ns, .repeats = repeats};
   luaL_setmetatable(L, TIMER_MT);
   lua_pushvalue(L, 2);
   lua_setiuservalue(L, -2, 1);
   lua_pushvalue(L, -1);
   timer->pin = luaL_ref(L, LUA_REGISTRYINDEX);
-  if (s->started) {
+  if (may_be_set(s, timer)) {
     arm(s, timer);
   } else {
     struct script_timer **last = &s->pending_timers;

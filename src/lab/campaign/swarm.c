@@ -26,6 +26,7 @@ enum choice {
   CHOICE_KEY_COUNT = 12,
   CHOICE_TXN_LENGTH = 13,
   CHOICE_WRITES_PER_KEY = 14,
+  CHOICE_UPGRADE = 15,
 };
 
 #define SWARM UINT64_C(0x737761726d) /* separates these streams from those of the simulation with the same seed */
@@ -221,6 +222,10 @@ void lab_draw(const struct lab_options *o, uint64_t seed, bool campaign, struct 
     }
     draw_faults(seed, out);
   }
+  if (out->old_script != NULL && out->scenario == NULL) { /* both scripts get some of the load */
+    uint64_t tenth_ms = out->time_limit_ns / SIM_MS / 10;
+    out->upgrade_ns = (1 + between(seed, CHOICE_UPGRADE, tenth_ms, 7 * tenth_ms)) * SIM_MS;
+  }
   unsigned per_node = o->clients_per_node;
   if (!(o->given & LAB_GIVEN_CONCURRENCY)) {
     bool linear = is_linear(out->workload);
@@ -263,6 +268,9 @@ static void describe(const struct lab_config *c, struct buf *out)
   }
   if (c->fault_count > 0) {
     buf_printf(out, " every %g s", (double)c->nemesis_interval_ns / 1e9);
+  }
+  if (c->upgrade_ns > 0) {
+    buf_printf(out, ", upgrade at %g s", (double)c->upgrade_ns / 1e9);
   }
 }
 

@@ -2,6 +2,7 @@
  * arena is reset as a whole. */
 #include "lab/run/lua_nodes.h"
 
+#include <lauxlib.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -36,6 +37,8 @@ struct lua_nodes {
   lua_nodes_mistake_fn on_mistake;
   void *on_mistake_arg;
   struct buf load_error;
+  bool upgrade_due;
+  bool upgraded;
   unsigned count;
   struct lua_node *list;
   struct sim_node **nodes; /* the sim_node of each member of `list`, as an array for the nemesis */
@@ -62,9 +65,18 @@ static void report_mistake(void *arg, const struct script_mistake *mistake)
   m->all->on_mistake(m->all->on_mistake_arg, sim_node_index(m->sim_node), mistake);
 }
 
+/* Lua: due(whether the new script serves here) -> its path, from the moment of the change on. Upvalue: the nodes. */
+static int upgrade_due(lua_State *L)
+{
+  struct lua_nodes *all = lua_touserdata(L, lua_upvalueindex(1));
+  all->upgraded |= lua_toboolean(L, 1);
+  lua_pushlstring(L, all->config->script, strlen(all->config->script));
+  return all->upgrade_due ? 1 : 0;
+}
+
 /* Arguments of open_state. */
 struct opening {
-  struct assertions *assertions;
+  struct lua_nodes *all;
   struct sim_node *sn;
 };
 
@@ -72,7 +84,14 @@ static void open_state(lua_State *L, void *arg)
 {
   const struct opening *o = arg;
   sandbox_open(L, o->sn);
-  assertions_open(o->assertions, L, sim_node_index(o->sn));
+  assertions_open(o->all->assertions, L, sim_node_index(o->sn));
+  if (o->all->config->old_script != NULL) {
+    luaL_getsubtable(L, LUA_REGISTRYINDEX, LUA_LOADED_TABLE);
+    lua_pushlightuserdata(L, o->all);
+    lua_pushcclosure(L, upgrade_due, 1);
+    lua_setfield(L, -2, "vortex.upgrade.due");
+    lua_pop(L, 1);
+  }
 }
 
 static void *start(void *self, struct sim_node *sn, unsigned index, unsigned incarnation, const struct node_env *env)
@@ -83,7 +102,8 @@ static void *start(void *self, struct sim_node *sn, unsigned index, unsigned inc
   m->arena = arena_open(index + 1); /* arena 0 belongs to the workload */
   script_set_fake_time((uint32_t)sim_random_of(all->sim, CAUSE_HASH_SEED, index, incarnation));
   m->script = script_new(&(struct script_config){
-      .path = c->script,
+      .path = c->old_script != NULL ? c->old_script : c->script,
+      .preload = c->old_script != NULL ? "vortex.upgrade.simulated" : NULL,
       .argv = c->argv,
       .argc = c->argc,
       .rpc_timeout_ns = c->rpc_timeout_ns,
@@ -100,7 +120,7 @@ static void *start(void *self, struct sim_node *sn, unsigned index, unsigned inc
       .mistake = all->on_mistake != NULL ? report_mistake : NULL,
       .mistake_arg = m,
       .open = open_state,
-      .open_arg = &(struct opening){all->assertions, sn},
+      .open_arg = &(struct opening){all, sn},
   });
   assert(m->script != NULL);
   script_set_fake_time(0); /* table.sort uses time() as well, and must not depend on which node started last */
@@ -202,6 +222,16 @@ bool lua_nodes_ran_away(const struct lua_nodes *m, unsigned index)
 const struct script *lua_nodes_script(const struct lua_nodes *m, unsigned index)
 {
   return m->list[index].script;
+}
+
+void lua_nodes_upgrade(struct lua_nodes *m)
+{
+  m->upgrade_due = true;
+}
+
+bool lua_nodes_are_upgraded(const struct lua_nodes *m)
+{
+  return m->upgraded;
 }
 
 void lua_nodes_on_mistake(struct lua_nodes *m, lua_nodes_mistake_fn fn, void *arg)

@@ -29,6 +29,12 @@ bool lua_nodes_ran_away(const struct lua_nodes *m, unsigned index);
 /* The script of a node; NULL = it is not running. */
 const struct script *lua_nodes_script(const struct lua_nodes *m, unsigned index);
 
+/* Has the nodes change from config->old_script to config->script, as soon as they can. */
+void lua_nodes_upgrade(struct lua_nodes *m);
+
+/* Whether the new script has served on any node. */
+bool lua_nodes_are_upgraded(const struct lua_nodes *m);
+
 /* Reports script_config.mistake of all nodes that start afterwards. */
 typedef void (*lua_nodes_mistake_fn)(void *arg, unsigned node, const struct script_mistake *mistake);
 void lua_nodes_on_mistake(struct lua_nodes *m, lua_nodes_mistake_fn fn, void *arg);

@@ -17,9 +17,11 @@
 #define CAUSE_FINAL     UINT64_C(0x66696e616c)
 #define CAUSE_SCHEDULE  UINT64_C(0x73636865)
 #define CAUSE_WORKLOAD  UINT64_C(0x776f726b)
+#define CAUSE_UPGRADE   UINT64_C(0x75706772)
 
-#define REST_NS  (10 * SIM_S)   /* between healing and the final operations, as in Maelstrom */
-#define RETRY_NS (500 * SIM_MS) /* between two tries of a final operation */
+#define UPGRADE_POLL_NS (100 * SIM_MS)
+#define REST_NS         (10 * SIM_S)   /* between healing and the final operations, as in Maelstrom */
+#define RETRY_NS        (500 * SIM_MS) /* between two tries of a final operation */
 
 static const volatile uint64_t *volatile running; /* progress counter of the running cluster; NULL = none */
 
@@ -243,6 +245,30 @@ static bool spares_one(void *arg)
   return safety_monitor_spares_one(t->monitor);
 }
 
+/* The change of the script is recorded as a fault, which lasts until the new one serves. */
+static void tell_upgrade(struct trial *t, bool begins)
+{
+  t->recorder.observer.fault(t->recorder.observer.self, begins, "upgrade all: the new script");
+}
+
+static void await_upgrade(void *arg)
+{
+  struct trial *t = arg;
+  if (lua_nodes_are_upgraded(t->scripts)) {
+    tell_upgrade(t, false);
+  } else {
+    sim_post(t->sim, sim_now(t->sim) + UPGRADE_POLL_NS, await_upgrade, t, NULL);
+  }
+}
+
+static void begin_upgrade(void *arg)
+{
+  struct trial *t = arg;
+  lua_nodes_upgrade(t->scripts);
+  tell_upgrade(t, true);
+  await_upgrade(t);
+}
+
 static void load(struct trial *t)
 {
   struct sim_nemesis_config nemesis = {
@@ -282,6 +308,10 @@ static void load(struct trial *t)
   if (t->config->fault_count > 0 || nemesis.scripted_count > 0) {
     t->nemesis = sim_nemesis_new(t->sim, &nemesis);
   }
+  if (t->config->upgrade_ns > 0) {
+    sim_set_cause(t->sim, CAUSE_UPGRADE, 0, 0);
+    sim_post(t->sim, t->start_ns + t->config->upgrade_ns, begin_upgrade, t, NULL);
+  }
   /* One second at a time, to remove the clients of completed init requests from the network. */
   while (sim_now(t->sim) < t->load_end_ns && !t->ends_early && workload_error(t->workload).len == 0) {
     uint64_t until = sim_now(t->sim) + SIM_S;
@@ -318,7 +348,8 @@ static void heal_and_drain(struct trial *t)
 
 static bool has_final_operations(const struct trial *t)
 {
-  return t->schedule != NULL ? operation_schedule_has_final(t->schedule) : workload_has_final(t->workload) || t->config->fault_count > 0;
+  return t->schedule != NULL ? operation_schedule_has_final(t->schedule)
+                             : workload_has_final(t->workload) || t->config->fault_count > 0 || t->config->upgrade_ns > 0;
 }
 
 static void final_operations(struct trial *t)

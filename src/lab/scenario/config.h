@@ -69,6 +69,8 @@ struct lab_config {
   struct sim_fault_spec faults[LAB_FAULTS_MAX];
   size_t fault_count;
   uint64_t nemesis_interval_ns;
+  const char *old_script; /* --upgrade: the nodes begin with this one; NULL = with `script` */
+  uint64_t upgrade_ns;    /* time after the start of the load at which they are told to change to `script`; 0 = never */
 
   uint64_t seed;
   const struct lab_scenario *scenario; /* explicit schedule of operations, faults and messages; NULL = drawn from the seed */

@@ -52,6 +52,7 @@ static const struct field {
     FIELD("strict", TYPE_FLAG, strict, 0, 0),
     FIELD("nemesis_interval_ms", TYPE_TIME, nemesis_interval_ns, 0, 0),
     FIELD("nemesis", TYPE_FAULTS, faults, 0, 0),
+    FIELD("upgrade_ms", TYPE_TIME, upgrade_ns, 0, 0), /* the last one: it is written only if it is used */
 #undef FIELD
 };
 
@@ -111,7 +112,7 @@ static void write_field(const struct lab_config *c, const struct field *f, struc
 void scenario_write_config(const struct lab_config *c, struct buf *out)
 {
   const char *separator = "{";
-  for (size_t i = 0; i < FIELDS; i++) {
+  for (size_t i = 0; i < (c->upgrade_ns > 0 ? FIELDS : FIELDS - 1); i++) {
     if (fields[i].type != TYPE_TEXT || *(const char *const *)((const char *)c + fields[i].offset) != NULL) {
       buf_printf(out, "%s\"%s\": ", separator, fields[i].name);
       write_field(c, &fields[i], out);

@@ -87,7 +87,7 @@ static int compare_times(const void *a, const void *b)
 static void list_idle_time(struct scenario_subset *c)
 {
   const struct lab_scenario *s = c->whole;
-  uint64_t *times = memory_zeroed(s->operation_count + 2 * s->fault_count + 2, sizeof *times);
+  uint64_t *times = memory_zeroed(s->operation_count + 2 * s->fault_count + 3, sizeof *times);
   size_t n = 0;
   for (size_t i = 0; i < s->operation_count; i++) {
     if (!s->operations[i].after_healing) {
@@ -99,6 +99,9 @@ static void list_idle_time(struct scenario_subset *c)
     if (s->events[i].end_ns < s->config.time_limit_ns) {
       times[n++] = s->events[i].end_ns;
     }
+  }
+  if (s->config.upgrade_ns > 0 && s->config.upgrade_ns < s->config.time_limit_ns) {
+    times[n++] = s->config.upgrade_ns;
   }
   times[n++] = s->config.time_limit_ns;
   qsort(times, n, sizeof *times, compare_times);
@@ -276,6 +279,10 @@ void subset_write(const struct scenario_subset *c, const bool *keeps, struct buf
   struct lab_scenario_lists lists = {.quiet = s->quiet};
   struct lab_config config = s->config;
   config.time_limit_ns = time_limit(c, keeps);
+  if (c->shifts && config.upgrade_ns > 0) {
+    uint64_t at_ns = shifted(c, keeps, config.upgrade_ns);
+    config.upgrade_ns = at_ns > 0 ? at_ns : SIM_MS;
+  }
   size_t operations_end = s->operation_count;
   size_t faults_end = operations_end + s->fault_count;
   for (size_t i = 0; i < faults_end + s->message_count; i++) {
