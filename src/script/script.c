@@ -554,7 +554,7 @@ static void on_stop(void *self)
 static size_t on_memory(void *self)
 {
   const struct script *s = self;
-  return (size_t)lua_gc(s->L, LUA_GCCOUNT) << 10;
+  return ((size_t)lua_gc(s->L, LUA_GCCOUNT) << 10) + s->maps.bytes;
 }
 
 static const char *on_name(void *self)

@@ -628,6 +628,9 @@ static void run(struct trial *t, struct lab_result *result)
   if (t->phase == PHASE_DRAIN && !t->ends_early) {
     final_operations(t);
   }
+  if (t->crash_count == 0 && !t->ends_early) {
+    safety_monitor_finish(t->monitor);
+  }
   running = NULL;
   keep_history(t);
   judge(t, result);
@@ -642,6 +645,7 @@ struct call {
   const struct lab_config *config;
   struct script_cache *cache;
   struct lab_result *result;
+  struct difference **difference;
 };
 
 static void run_trial(void *arg)
@@ -658,6 +662,7 @@ static void run_trial(void *arg)
     return;
   }
   open_world(&t);
+  safety_monitor_examine(t.monitor, call->difference);
   run(&t, result);
   result->trace = sim_trace(t.sim);
   result->virtual_ns = sim_now(t.sim) - t.start_ns;
@@ -674,12 +679,31 @@ static void run_trial(void *arg)
   recorder_close(&t.recorder);
 }
 
+/* Repeats a run in which replicas differ, without any output, and adds command and reason to its text. */
+static void explain_difference(const struct call *first)
+{
+  struct lab_config quiet = *first->config;
+  struct lab_result again = {0};
+  quiet.view = quiet.keep = NULL;
+  quiet.pictures = NULL;
+  quiet.log_stderr = quiet.log_net_send = quiet.log_net_recv = false;
+  script_set_fake_time(0);
+  arena_call(run_trial, &(struct call){&quiet, first->cache, &again, first->difference});
+  difference_explain(*first->difference, "error: raft: ", &first->result->text);
+  lab_result_free(&again);
+}
+
 void lab_trial(const struct lab_config *config, struct script_cache *cache, struct lab_result *result)
 {
   *result = (struct lab_result){.verdict = LAB_BROKEN};
-  struct call call = {config, cache, result};
+  struct difference *difference = NULL;
+  struct call call = {config, cache, result, &difference};
   script_set_fake_time(0);
   arena_call(run_trial, &call);
+  if (difference != NULL) {
+    explain_difference(&call);
+    difference_free(difference);
+  }
 }
 
 void lab_result_free(struct lab_result *result)
