@@ -233,13 +233,18 @@ static void apply(struct script *s, const void *arg)
   a->result = 0;
 }
 
-int fsm_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result)
+int fsm_apply_command(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result)
 {
   struct apply_call a = {group, index, command, result, ERROR_CRASH};
   struct apply_call *at = &a;
   result->code = 0;
   fsm_ask(self, apply, &at);
   return a.result;
+}
+
+int fsm_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result)
+{
+  return switch_apply(self, group, index, 0, command, result);
 }
 
 /* ---- snapshots ---- */

@@ -327,15 +327,17 @@ void raft_api_changed(void *self, void *group); /* callback for the node (node/b
 
 /* ---- switch.c: callbacks for the node (node/behavior.h) ---- */
 
-int switch_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result);
-int switch_apply_versioned(void *self, void *group, uint64_t index, uint64_t version, struct slice command,
-                           struct node_apply_result *result);
+int switch_apply(void *self, void *group, uint64_t index, uint64_t version, struct slice command, struct node_apply_result *result);
 int switch_snapshot(void *self, void *group, struct buf *out);
 int switch_restore(void *self, void *group, struct slice state);
 
-/* ---- fsm.c: the same for one state machine ---- */
+/* ---- fsm.c ---- */
 
+/* Callback for the node: a command of the first script. */
 int fsm_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result);
+
+/* As the callbacks, for the state machine that switch.c has chosen. */
+int fsm_apply_command(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result);
 int fsm_snapshot(void *self, void *group, struct buf *out);
 int fsm_restore(void *self, void *group, struct slice state);
 

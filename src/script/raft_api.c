@@ -60,8 +60,10 @@ static inline int propose_as(lua_State *L, bool is_switch)
     return luaL_error(L, "%s: command%s: %s", script_call_name(L), error.path, error.reason);
   }
   t->reads = false;
-  t->token = node_group_propose_versioned(g->group, is_switch ? SCRIPT_SWITCH : g->version->number, buf_slice(&s->encoded), timeout_ns,
-                                          &t->waiter);
+  uint64_t version = is_switch ? SCRIPT_SWITCH : g->version->number;
+  struct slice command = buf_slice(&s->encoded);
+  t->token = version == 0 ? node_group_propose(g->group, command, timeout_ns, &t->waiter)
+                          : node_group_propose_versioned(g->group, version, command, timeout_ns, &t->waiter);
   return task_wait(L, t, wait_kind(L));
 }
 

@@ -54,8 +54,7 @@ static int call(const char *function, struct raft_api_group *g, struct slice tex
   return c.error;
 }
 
-int switch_apply_versioned(void *self, void *group, uint64_t index, uint64_t version, struct slice command,
-                           struct node_apply_result *result)
+int switch_apply(void *self, void *group, uint64_t index, uint64_t version, struct slice command, struct node_apply_result *result)
 {
   struct raft_api_group *g = group;
   struct raft_api_group *machine = g->machine;
@@ -69,12 +68,7 @@ int switch_apply_versioned(void *self, void *group, uint64_t index, uint64_t ver
     buf_append_str(result->value, SCRIPT_CHANGING);
     return 0;
   }
-  return fsm_apply(self, machine, index, command, result);
-}
-
-int switch_apply(void *self, void *group, uint64_t index, struct slice command, struct node_apply_result *result)
-{
-  return switch_apply_versioned(self, group, index, 0, command, result);
+  return fsm_apply_command(self, machine, index, command, result);
 }
 
 int switch_snapshot(void *self, void *group, struct buf *out)

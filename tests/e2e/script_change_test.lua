@@ -190,7 +190,7 @@ function TestCommand.test_all_groups_switch_or_none()
   change(c.n1, counter(10))
   lu.assertEquals(#status(c.n1).groups, 2)
   -- No trial has the state of a group that is not in use, so this error comes at the entry.
-  refused(c.n2, counter(100, DOUBLE, OTHER_GROUP:format "migrate = function(s) s.v = 3 error 'no way' end"), "changed: raft other", "no way")
+  refused(c.n2, counter(100, DOUBLE, OTHER_GROUP:format "migrate = function(s) s.v = 3 error 'never' end"), "changed: raft other", "never")
   add(c.n3)
   restart_all(c)
   assert_points(c, 11, 10)

@@ -59,7 +59,7 @@ local function obstacle()
   elseif unmet then
     return unmet .. " has never been connected to this member, so its version is not known: start it, or remove it"
   elseif native.has_late_groups() then
-    return "the running script declares a Raft group after on_init has waited or sent: it can only be replaced while all members are stopped"
+    return "the running script declares a Raft group after on_init has waited or sent: stop all members to replace it"
   elseif not folder.kept then
     return "the running script was not read from a regular file"
   end
