@@ -102,8 +102,9 @@ struct call {
   uint64_t longer_ns; /* added to the time limit of a request that has been sent */
   struct buf out;
   struct buf in;
-  struct buf input; /* lines from stdin */
-  struct buf raw;   /* bytes from stdin that are not converted to UTF-8 yet */
+  char farewell[256]; /* text of the last line, if that was an error for no request: why the member ends the connection */
+  struct buf input;   /* lines from stdin */
+  struct buf raw;     /* bytes from stdin that are not converted to UTF-8 yet */
   bool knows_encoding;
   enum encoding encoding;
   bool input_ended;
@@ -259,6 +260,7 @@ static void take_reply(struct call *c, struct slice line)
   }
   bool good = body.len > 0 && json_body_scan(body, &scratch, &e, &error) == 0 && json_value_integer(e.in_reply_to, &id);
   bool known = good && (uint64_t)id >= c->first && (uint64_t)id < c->next && request_of(c, (uint64_t)id)->state == REQUEST_SENT;
+  c->farewell[0] = '\0';
   if (known) {
     take_result(c, request_of(c, (uint64_t)id), body, slice_equal(e.type, SLICE("error")));
   } else if (connection_is_turned_away(line)) {
@@ -268,6 +270,9 @@ static void take_reply(struct call *c, struct slice line)
       }
     }
     c->try_next_member = true;
+  } else if (!good && body.len > 0 && slice_equal(json_member(body, SLICE("type")), SLICE("\"error\"")) &&
+             json_value_c_string(json_member(body, SLICE("text")), &scratch)) {
+    snprintf(c->farewell, sizeof c->farewell, "the member closed the connection: %s", scratch.data);
   }
   buf_free(&scratch);
 }
@@ -300,9 +305,10 @@ static void close_connection(struct call *c)
   for (uint64_t id = c->first; id < c->next; id++) {
     struct request *r = request_of(c, id);
     if (r->state == REQUEST_SENT) {
-      answer_error(c, r, 0, c->connection.why);
+      answer_error(c, r, 0, c->farewell[0] != '\0' ? c->farewell : c->connection.why);
     }
   }
+  c->farewell[0] = '\0';
   connection_close(&c->connection);
   c->targets.current = (c->targets.current + c->try_next_member) % c->targets.count;
   c->try_next_member = false;
