@@ -1,4 +1,7 @@
-/* Encodes large snapshots in a forked child. On the event loop, a state of 100 MB would stop all proposals for 0.7 s. */
+/* Encodes large snapshots in a forked child. On the event loop, a state of 100 MB would stop all proposals for 0.7 s.
+ *
+ * The fork itself holds the loop while page tables are copied: 20 to 45 ms for a gigabyte in small pages. So the thread keeps a large heap
+ * in huge pages. */
 #include "host/child_process.h"
 
 #include <errno.h>
@@ -19,21 +22,42 @@
 #include "host/worker_thread.h"
 
 enum {
-  CHILD_NICE = 10, /* the node's own work comes first */
-  PIECE_BYTES = 1 << 20,
+  CHILD_NICE = 10,              /* the node's own work comes first */
+  PIECE_BYTES = 2 << 20,        /* a huge page */
+  LARGE_HEAP_BYTES = 128 << 20, /* a smaller heap stays in small pages; also the most that one job collapses */
+  HEAP_EVERY_MS = 250,
   PATIENCE_S = 30, /* time limit of a child; each MiB that it may produce adds a second */
+};
+
+#if defined(__linux__) && !defined(MADV_COLLAPSE)
+#define MADV_COLLAPSE 25 /* Linux 6.1; in glibc's headers since 2.37 */
+#endif
+
+/* The heap of malloc, from `begin` to sbrk(0). */
+struct malloc_heap {
+  struct worker_job job; /* first member: collapses what has been added */
+  uv_timer_t timer;
+  bool busy; /* the job is submitted, and owns the fields below */
+  uintptr_t begin;
+  uintptr_t collapsed;
+  uintptr_t end; /* when the job was submitted */
 };
 
 struct child_process {
   struct worker_job job; /* first member: reads the child's output */
   struct worker_thread worker;
   pid_t child; /* 0 = none. Reaped only on the loop, so until then its process id is valid for kill() */
+  struct malloc_heap heap;
+  uintptr_t end_at_fork;
+  bool huge; /* the system has transparent huge pages */
   int from;
   int error;
   struct buf made;
   node_child_done_fn report;
   void *arg;
 };
+
+static unsigned children; /* that run, of all instances: they share the heap */
 
 /* Header of the child's output. */
 struct outcome {
@@ -100,27 +124,41 @@ static bool read_all(int fd, void *to, size_t len)
   return true;
 }
 
-/* Makes the heap writable again. After the fork, the first write to each page is a page fault, even once the child has ended; Lua's
- * collector writes to all of them in one go, and would block the loop. A piece at a time, since no memory can be mapped during
- * madvise(). */
-static void make_writable(void)
+static uintptr_t heap_end(void)
 {
-#ifdef MADV_POPULATE_WRITE
-  unsigned long from = 0;
-  unsigned long to = 0;
-  char line[256];
-  FILE *maps = fopen("/proc/self/maps", "re");
-  while (maps != NULL && to == 0 && fgets(line, sizeof line, maps) != NULL) {
-    if (strstr(line, "[heap]") != NULL && sscanf(line, "%lx-%lx", &from, &to) != 2) {
-      to = 0;
-    }
-  }
-  for (; from < to && madvise((void *)from, PIECE_BYTES, MADV_POPULATE_WRITE) == 0; from += PIECE_BYTES) {
-  }
-  if (maps != NULL) {
-    fclose(maps);
-  }
+#ifdef __linux__
+  return (uintptr_t)sbrk(0) / PIECE_BYTES * PIECE_BYTES;
+#else
+  return 0;
 #endif
+}
+
+/* A piece at a time, since no memory can be mapped during madvise(). */
+static void advise(uintptr_t from, uintptr_t to, bool collapses)
+{
+  for (; from < to; from += PIECE_BYTES) {
+#ifdef MADV_POPULATE_WRITE
+    if (collapses) {
+      (void)madvise((void *)from, PIECE_BYTES, MADV_COLLAPSE);
+    }
+    (void)madvise((void *)from, PIECE_BYTES, MADV_POPULATE_WRITE);
+#endif
+  }
+  (void)collapses;
+}
+
+static void collapse_growth(struct worker_job *job)
+{
+  struct malloc_heap *h = (struct malloc_heap *)job;
+  advise(h->collapsed, h->end, true);
+  h->collapsed = h->end;
+}
+
+/* Makes the heap writable again. After the fork, the first write to each page is a page fault, even once the child has ended; Lua's
+ * collector writes to all of them in one go, and would block the loop. Huge pages that were written meanwhile have been split. */
+static void make_writable(const struct child_process *a)
+{
+  advise(a->heap.begin, a->end_at_fork, a->huge && a->end_at_fork >= a->heap.begin + LARGE_HEAP_BYTES);
 }
 
 static void run(struct worker_job *job)
@@ -139,7 +177,7 @@ static void run(struct worker_job *job)
   }
   while (waitid(P_PID, (id_t)a->child, &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) { /* the exit frees much memory */
   }
-  make_writable();
+  make_writable(a);
 }
 
 /* ---- on the loop ---- */
@@ -150,6 +188,7 @@ static void reap(struct child_process *a)
   while (waitpid(a->child, NULL, 0) < 0 && errno == EINTR) {
   }
   a->child = 0;
+  children--;
 }
 
 static void done(struct worker_job *job)
@@ -164,7 +203,9 @@ static void done(struct worker_job *job)
 
 static void drop(struct worker_job *job)
 {
-  reap((struct child_process *)job);
+  if (job->run == run) {
+    reap((struct child_process *)job);
+  }
 }
 
 /* Forks with all signals blocked: none may reach a handler in the child before forget_signals(). */
@@ -198,7 +239,9 @@ bool child_process_run(struct child_process *a, size_t about, node_child_fn make
     close(ends[0]);
     return false;
   }
+  a->end_at_fork = heap_end();
   a->child = child;
+  children++;
   a->from = ends[0];
   a->report = made;
   a->arg = arg;
@@ -207,7 +250,55 @@ bool child_process_run(struct child_process *a, size_t about, node_child_fn make
   return true;
 }
 
+static void collapsed(struct worker_job *job)
+{
+  ((struct malloc_heap *)job)->busy = false;
+}
+
+/* Not while a child runs: its pages would be copied. */
+static void watch_heap(uv_timer_t *timer)
+{
+  struct child_process *a = timer->data;
+  struct malloc_heap *h = &a->heap;
+  uintptr_t end = heap_end();
+  if (!h->busy && children == 0 && end >= h->begin + LARGE_HEAP_BYTES && end != h->collapsed) {
+    h->busy = true;
+    h->end = end < h->collapsed + LARGE_HEAP_BYTES ? end : h->collapsed + LARGE_HEAP_BYTES;
+    h->job = (struct worker_job){.run = collapse_growth, .done = collapsed};
+    worker_thread_submit(&a->worker, &h->job);
+  }
+}
+
 /* ---- life cycle ---- */
+
+/* The first line of a file that contains `part`. False: there is none. */
+static bool find_line(const char *path, const char *part, char *line, int size)
+{
+  bool found = false;
+  FILE *file = fopen(path, "re");
+  while (file != NULL && !found && fgets(line, size, file) != NULL) {
+    found = strstr(line, part) != NULL;
+  }
+  if (file != NULL) {
+    fclose(file);
+  }
+  return found;
+}
+
+static void find_heap(struct child_process *a, uv_loop_t *loop)
+{
+  char line[256];
+  bool found = find_line("/proc/self/maps", "[heap]", line, sizeof line);
+  a->heap.begin = found ? (uintptr_t)strtoull(line, NULL, 16) / PIECE_BYTES * PIECE_BYTES + PIECE_BYTES : heap_end();
+  a->heap.collapsed = a->heap.begin;
+  a->huge = found && find_line("/sys/kernel/mm/transparent_hugepage/enabled", " never", line, sizeof line); /* not "[never]" */
+  uv_timer_init(loop, &a->heap.timer);
+  uv_unref((uv_handle_t *)&a->heap.timer);
+  a->heap.timer.data = a;
+  if (a->huge) {
+    uv_timer_start(&a->heap.timer, watch_heap, HEAP_EVERY_MS, HEAP_EVERY_MS);
+  }
+}
 
 struct child_process *child_process_new(uv_loop_t *loop, void (*work)(void *arg), void *work_arg)
 {
@@ -216,6 +307,7 @@ struct child_process *child_process_new(uv_loop_t *loop, void (*work)(void *arg)
     free(a);
     return NULL;
   }
+  find_heap(a, loop);
   return a;
 }
 
@@ -224,6 +316,7 @@ void child_process_close(struct child_process *a)
   if (a->child != 0) {
     kill(a->child, SIGKILL);
   }
+  uv_close((uv_handle_t *)&a->heap.timer, NULL);
   worker_thread_stop(&a->worker, drop);
 }
 
