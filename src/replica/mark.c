@@ -21,6 +21,9 @@
 enum {
   PAUSE_NS_PER_BYTE = 8000, /* encoding takes about 8 ns a byte: marks get a thousandth of a core */
   FORK_SHARE = 256,         /* a fork costs as much as encoding this fraction of the memory */
+  BYTES_PER_ENTRY = 8,      /* encoding this much takes below 1 % of the instructions of a write */
+  QUIET_PAUSES = 32,        /* further pauses while there are too few entries to pay for a hash … */
+  QUIET_MAX_S = 600,        /* … and their limit */
   URGENT_SHARE = 16,        /* fraction of the pause before an urgent mark */
   PATIENCE_SHARE = 128,     /* fraction of the pause for which reports are awaited */
   NOTES_PER_MARK = 3,       /* notes within mark_every_ns, without news */
@@ -164,13 +167,20 @@ static void begin_term(struct node_group *g, uint64_t now)
   marks_announce(g);
 }
 
+static uint64_t wait_ns(const struct node_group *g)
+{
+  uint64_t pause = pause_ns(g);
+  uint64_t quiet = pause < QUIET_MAX_S * NODE_S_NS / QUIET_PAUSES ? pause * QUIET_PAUSES : QUIET_MAX_S * NODE_S_NS;
+  bool paid = g->applied - g->marks.reached >= g->state_bytes / BYTES_PER_ENTRY;
+  return every_ns(g) + (g->marks.urgent ? pause / URGENT_SHARE : paid ? pause : pause + quiet);
+}
+
 static bool is_due(const struct node_group *g, uint64_t now)
 {
   const struct marks *m = &g->marks;
   bool needed = m->command > m->placed || (m->command > 0 && (m->wanted || m->urgent || m->incomplete));
   uint64_t last = m->placed_ns > m->hashed_ns ? m->placed_ns : m->hashed_ns;
-  return needed && g->applied >= m->placed && !g->groups->making && !group_is_excluded(g) &&
-         now >= last + every_ns(g) + pause_ns(g) / (m->urgent ? URGENT_SHARE : 1);
+  return needed && g->applied >= m->placed && !g->groups->making && !group_is_excluded(g) && now >= last + wait_ns(g);
 }
 
 static void place(struct node_group *g, uint64_t now)
@@ -189,7 +199,7 @@ static void place(struct node_group *g, uint64_t now)
   if (group_step(g, &event, &(struct group_payload){.entries = &bytes, .count = 1}) == 0) {
     m->placed = m->from;
     m->placed_ns = now;
-    m->wanted = m->urgent = m->incomplete = false;
+    m->settled = m->wanted = m->urgent = m->incomplete = false;
   }
 }
 
@@ -203,7 +213,7 @@ void marks_turn(struct node_group *g, uint64_t now)
   if (m->term != raft_term(g->raft)) {
     begin_term(g, now);
   }
-  if (m->placed > 0) {
+  if (m->placed > 0 && (!m->settled || m->verdict.kind != VERDICT_EQUAL)) {
     bool hashes = g->applied < m->placed || g->groups->making;
     verdict_reach(g, hashes || now < m->placed_ns + every_ns(g) / 2 + pause_ns(g) / PATIENCE_SHARE);
   }
@@ -258,6 +268,7 @@ static void read_report(struct node_group *g, struct mark_peer *p, struct slice 
   p->report = (struct mark_report){fields[REPORT_INDEX], fields[REPORT_DIGEST], fields[REPORT_HASH]};
   p->excluded = fields[REPORT_EXCLUDED] != 0;
   m->wanted |= changed;
+  m->settled = false;
   if (p->excluded || fields[REPORT_APPLIED] < m->placed) {
     return;
   }

@@ -62,6 +62,7 @@ struct marks {
   uint64_t placed; /* index of the last mark of this term */
   uint64_t placed_ns;
   uint64_t look_ns; /* next check whether a mark or a verdict is due */
+  bool settled;     /* all members have reported, and no note has come since */
   bool incomplete;  /* a member could not hash its state at the last mark */
   bool wanted;      /* a mark is needed even without new commands */
   bool urgent;      /* … and early */

@@ -173,6 +173,7 @@ void verdict_reach(struct node_group *g, bool patient)
   }
   /* A member was busy with another child. Without its hash, a known difference of states is not taken back. */
   bool lacks_hash = hashed < reports && v.kind != VERDICT_STATE;
+  m->settled = complete;
   m->incomplete = hashed > 0 && hashed < reports;
   if (reports + excluded >= 2 && !(lacks_hash && m->verdict.kind == VERDICT_STATE)) {
     adopt(g, &v);

@@ -149,14 +149,16 @@ end
 
 -- What differs is the result, on replicas that nobody has asked.
 function TestConvicted.test_a_result_that_depends_on_the_node()
-  assert_convicted(store("", "if op.type == 'read' then return { value = #vortex.id + (vortex.id == 'n0' and 1 or 0) } end"))
+  local run = assert_convicted(store("", "if op.type == 'read' then return { value = #vortex.id + (vortex.id == 'n0' and 1 or 0) } end"))
+  suite.assert_words(run.text, "get different results from entry ", '"type":"read"', "likely reason: the variable `vortex.id`")
 end
 
 -- A variable outside the state, which each node counts for itself.
 function TestConvicted.test_a_counter_outside_the_state()
   local handler = "vortex.on('count', function() asked = asked + 1 end)\n"
     .. "vortex.every(0.2, function() vortex.broadcast { type = 'count' } end)"
-  assert_convicted(store("local asked = 0", "kv.asked = asked", handler), "--latency 3")
+  local run = assert_convicted(store("local asked = 0", "kv.asked = asked", handler), "--latency 3")
+  suite.assert_words(run.text, "get different states from entry ", "likely reason: the variable `asked`")
 end
 
 -- Right until a node starts again from a snapshot, in which its count is not.
@@ -170,7 +172,17 @@ end
 function TestConvicted.test_an_order_of_pairs_in_the_state()
   local mark = "kv[op.type], kv['!' .. op.type] = 1, 1\n    kv.order = ''\n"
     .. "    for name in pairs(kv) do kv.order = kv.order .. ' ' .. name end -- order-free"
-  assert_convicted(store("", mark))
+  local run = assert_convicted(store("", mark))
+  suite.assert_words(scratch.read(run:path "report.txt"), "likely reason: the order of pairs or next at ")
+end
+
+-- Fewer entries than lie between two comparisons. Neither the other global nor the sorted loop is to blame.
+function TestConvicted.test_a_global_in_a_short_run()
+  local before = "unused, me = 0, 0\nvortex.on_init(function() unused, me = vortex.id, vortex.id end)"
+  local source = store(before, "for _ in vortex.sorted_pairs(op) do end\n    if op.type == 'cas' then kv.by = me end")
+  local run = trial.run { source = source, options = "-w lin-kv --node-count 3 --concurrency 2n --rate 10 --time-limit 3", status = 1 }
+  suite.assert_words(run.text, "ends with another state", '"type":"cas"', "likely reason: the global `me`")
+  suite.assert_no_words(run.text, "pairs or next at")
 end
 
 -- ---- the same in every process ----
