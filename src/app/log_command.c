@@ -1,5 +1,5 @@
-/* `vortex-lua log`: the code of recovery reads the log, so this command calls damaged what a start would refuse. It locks and writes
- * nothing.
+/* `vortex-lua log`: the code of recovery reads the log, so this command calls damaged what a start would refuse. It changes
+ * nothing in the folder.
  *
  * The member may be running. It never changes durable data, but a flush may be half written, or a segment removed since the folder was
  * listed. So a log that looks damaged is read again. Damage is real if two passes in a row report it in the same words. A pass that has
@@ -11,9 +11,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "app/command_line.h"
+#include "app/log_replay.h"
+#include "app/skip.h"
 #include "base/error.h"
 #include "base/escape.h"
 #include "base/utf8.h"
@@ -23,10 +26,6 @@
 #include "wal/inspect.h"
 
 enum {
-  EXIT_CLEAN = 0,
-  EXIT_DAMAGED = 1,
-  EXIT_WRONG = 2,
-
   SHOWN_BYTES = 100, /* bytes shown of an entry */
   LOOKS_MAX = 20,
 };
@@ -36,7 +35,11 @@ static const char help_command[] = "vortex-lua log --help";
 struct log_scan {
   const char *folder;
   bool records;
-  const char *group; /* NULL = all */
+  const char *group;  /* NULL = all */
+  const char *backup; /* NULL = none, here and below */
+  const char *new_script;
+  struct skip_list skips;
+  struct log_replay replay;
   struct segment_dir segments;
   bool missed;      /* a listed file has been removed */
   struct buf lines; /* text of the selected records */
@@ -50,23 +53,37 @@ struct log_scan {
 
 #define AT(field) offsetof(struct log_scan, field)
 
+static bool parse_skip(const struct option_row *row, const char *text, void *field)
+{
+  (void)row;
+  return skip_take(field, text);
+}
+
 static const struct option_row rows[] = {
     {.help = "Usage: vortex-lua log [--records | --group NAME] DIR\n"
+             "       vortex-lua log --backup FILE DIR [SCRIPT [ARG...]]\n"
+             "       vortex-lua log --replay NEW DIR [SCRIPT [ARG...]]\n"
              "\n"
              "Verifies the durable log in a folder, and says what it holds. Changes nothing; the member may be\n"
              "running. DIR is what `vortex-lua serve` was given as --data, or DIR/NODE of `vortex-lua --data DIR`.\n"
+             "SCRIPT is the one that the member ran, if the folder keeps none.\n"
              ""},
     {"--records", NULL, option_flag, AT(records), .help = "print every record: segment, offset, flush, group, what it is, its first bytes"},
     {"--group", "NAME", option_text, AT(group), .help = "print those of one Raft group"},
+    {"--backup", "FILE", option_text, AT(backup), .added = true,
+     .help = "write a backup for `serve --restore` from a folder that no process uses"},
+    {"--replay", "NEW", option_text, AT(new_script), .added = true,
+     .help = "apply the log with the script NEW, too, and name the first entry with another result"},
+    {"--skip", "GROUP:ENTRY", parse_skip, AT(skips), .added = true, .help = "leave out an entry, as `serve --skip` did"},
     OPTION_HELP("this text"),
     {.help = "\n"
-             "Exit status: 0, 1 if the log is damaged, 2 if the command line is wrong, there is no log, or the member\n"
-             "changes it faster than it can be read."},
+             "Exit status: 0, 1 if the log is damaged, no backup was written or a result differs, 2 if the command\n"
+             "line is wrong, there is no log, or the member changes it faster than it can be read."},
     OPTION_VERSION(NULL),
     {0},
 };
 
-static const struct command_line command_line = {help_command, rows, .help_column = 16};
+static const struct command_line command_line = {help_command, rows, .help_column = 22};
 
 /* ---- records ---- */
 
@@ -175,7 +192,7 @@ static void print(const struct log_scan *l, const struct wal *w, int error)
 {
   if (l->records) {
     fwrite(l->lines.data, 1, l->lines.len, stdout);
-  } else {
+  } else if (l->backup == NULL) {
     printf("segments: %" PRIu64 ", flushes: %" PRIu64 ", records: %" PRIu64 "\n", l->segment_count, l->flush_count, l->record_count);
     for (unsigned i = 1; wal_group_name(w, i).len > 0; i++) {
       print_group(w, i);
@@ -241,6 +258,19 @@ static bool find_files(struct log_scan *l, int dir)
   return false;
 }
 
+static int use(struct log_scan *l, const struct wal *w, int error)
+{
+  if (error != 0 || (l->backup == NULL && l->new_script == NULL)) {
+    print(l, w, error);
+    return error == 0 ? EXIT_CLEAN : EXIT_FOUND;
+  }
+  if (l->backup != NULL && l->report.len > 0) {
+    lab_print_text(stderr, buf_slice(&l->report));
+  }
+  l->replay.wal = w;
+  return l->backup != NULL ? log_replay_backup(&l->replay, l->backup) : log_replay_compare(&l->replay, l->new_script);
+}
+
 static int look(struct log_scan *l, int dir)
 {
   struct buf before = {0};
@@ -253,8 +283,7 @@ static int look(struct log_scan *l, int dir)
     bool same = compares && !l->missed && slice_equal(buf_slice(&before), buf_slice(&l->report));
     again = error != 0 && !same;
     if (!again) {
-      status = error == 0 ? EXIT_CLEAN : EXIT_DAMAGED;
-      print(l, w, error);
+      status = use(l, w, error);
     } else if (i == LOOKS_MAX) {
       lab_print(stderr, "vortex-lua: log: %s: the log changes too fast to be looked at; try again when its member has less to do",
                 l->folder);
@@ -271,27 +300,62 @@ static int look(struct log_scan *l, int dir)
   return status;
 }
 
+/* A running member would go on acknowledging writes that the backup lacks. The folder may be read-only. */
+static int look_alone(struct log_scan *l, int dir)
+{
+  int status = EXIT_WRONG;
+  int lock = openat(dir, "lock", O_RDONLY | O_CLOEXEC);
+  if (lock >= 0 && flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    lab_print(stderr, "vortex-lua: log: %s is in use by another process: stop it, or use `vortex-lua cluster backup`", l->folder);
+  } else {
+    status = look(l, dir);
+  }
+  if (lock >= 0) {
+    close(lock);
+  }
+  return status;
+}
+
+static int run(struct log_scan *l, int count, char **words)
+{
+  int applies = (l->backup != NULL) + (l->new_script != NULL);
+  l->records |= l->group != NULL;
+  const char *wrong = NULL;
+  if (count == 0 || (count > 1 && applies == 0)) {
+    wrong = "a folder expected";
+  } else if (applies + l->records > 1) {
+    wrong = "--backup, --replay, and --records or --group exclude each other";
+  } else if (applies == 0 && l->skips.skips.count > 0) {
+    wrong = "--skip is for --backup and --replay";
+  }
+  if (wrong != NULL) {
+    lab_print(stderr, "vortex-lua: log: %s (%s shows how)", wrong, help_command);
+    return EXIT_WRONG;
+  }
+  l->folder = words[0];
+  int dir = open(l->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (dir < 0) {
+    lab_print(stderr, "vortex-lua: log: %s: %s", l->folder, strerror(errno));
+    return EXIT_WRONG;
+  }
+  l->replay = (struct log_replay){.folder = l->folder, .dir = dir, .skips = &l->skips.skips};
+  if (count > 1) {
+    l->replay.script = words[1];
+    l->replay.argv = (const char *const *)words + 2;
+    l->replay.argc = count - 2;
+  }
+  int status = l->backup != NULL ? look_alone(l, dir) : look(l, dir);
+  close(dir);
+  return status;
+}
+
 int app_log(int argc, char **argv)
 {
   struct log_scan l = {0};
   int rest;
   enum options_result parsed = command_line_parse(&command_line, &l, argc, argv, &rest);
-  if (parsed != OPTIONS_RUN) {
-    return parsed == OPTIONS_DONE ? EXIT_CLEAN : EXIT_WRONG;
-  }
-  l.records |= l.group != NULL;
-  if (argc - rest != 1) {
-    lab_print(stderr, "vortex-lua: log: a folder expected (%s shows how)", help_command);
-    return EXIT_WRONG;
-  }
-  l.folder = argv[rest];
-  int dir = open(l.folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (dir < 0) {
-    lab_print(stderr, "vortex-lua: log: %s: %s", l.folder, strerror(errno));
-    return EXIT_WRONG;
-  }
-  int status = look(&l, dir);
-  close(dir);
+  int status = parsed == OPTIONS_RUN ? run(&l, argc - rest, argv + rest) : parsed == OPTIONS_DONE ? EXIT_CLEAN : EXIT_WRONG;
+  skip_free(&l.skips);
   buf_free(&l.lines);
   buf_free(&l.report);
   return status;
