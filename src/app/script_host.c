@@ -2,6 +2,7 @@
 #include "app/script_host.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <lauxlib.h>
 #include <unistd.h>
 
@@ -67,6 +68,7 @@ static int l_save_scripts(lua_State *L)
 static int run_trial(void *arg, struct buf *out)
 {
   lua_State *L = ((struct script_host *)arg)->caller;
+  dup2(open("/dev/null", O_WRONLY), STDERR_FILENO); /* 1 and 2 are closed: the script's files would get them */
   alarm((unsigned)lua_tointeger(L, 2));
   lua_settop(L, 1);
   if (lua_pcall(L, 0, 1, 0) != LUA_OK || !lua_isstring(L, -1)) {

@@ -294,6 +294,33 @@ function TestCommand.test_a_backup_has_the_script()
   assert_points(restored, 2, 100)
 end
 
+function TestCommand.test_a_skipped_entry_stays_skipped()
+  local c = start { source = counter(1) }
+  change(c.n1, (counter(10):gsub("function%(s, op%)", "function(s, op, index) s.from = s.from or index")))
+  add(c.n1)
+  add(c.n1)
+  local index = c.n1:call({ type = "read" }).from
+  for _, id in ipairs(c.ids) do
+    c[id]:set("--skip", "main:" .. index)
+  end
+  write(c.script, counter(100, DOUBLE))
+  restart_all(c)
+  await_step(c.n1, 100)
+  assert_points(c, 20, 100)
+end
+
+function TestCommand.test_a_member_whose_state_differs_does_not_hold_up_the_mended_script()
+  local c = start { source = counter(1):gsub("or step", "or vortex.id == 'n3' and 2 or 1") }
+  process.poll_until(function()
+    add(c.n1)
+    process.let_pass(0.2)
+    return c.n3.process.stderr_text:find "again, after a repair"
+  end, 60, "n3 to stay out")
+  members.command("cluster", "transfer", c.n1:at(), "n3") -- it can lead only vortex.cluster
+  change(c.n1, counter(10))
+  assert_points(c, c.n1:call({ type = "read" }).points, 10)
+end
+
 function TestCommand.test_the_example()
   local c = start { count = 1, script = maelstrom.root .. "/examples/lin_kv.lua" }
   c.n1:call { type = "write", key = "a", value = 7 }

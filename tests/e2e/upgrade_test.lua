@@ -4,6 +4,7 @@ local lu = require "luaunit"
 local maelstrom = require "support.maelstrom"
 local members = require "support.members"
 local process = require "support.process"
+local scratch = require "support.scratch"
 local suite = require "support.suite"
 
 local LIN_KV = maelstrom.root .. "/examples/lin_kv.lua"
@@ -104,5 +105,34 @@ function TestUpgrade:test_each_version_joins_the_other()
     m.program = released_program()
     m:set("--join", c.n2:at())
   end)
+  assert_works(c, 2)
+end
+
+function TestUpgrade:test_the_script_changes_only_when_all_members_can_follow()
+  local new = maelstrom.root .. "/examples/upgrade/lin_kv_revisions.lua"
+  local c = members.start { source = scratch.read(LIN_KV), program = released_program() }
+  replace(c, "n1", nil)
+  replace(c, "n2", nil)
+  await_connections(c)
+  assert_works(c, 1)
+  local status, text = members.command("cluster", "script", c.n1:at(), new)
+  lu.assertEquals(status, 1, text)
+  lu.assertStrContains(text, "n3 runs a version of vortex-lua that cannot change scripts")
+
+  assert(io.open(c.script, "a")):write("-- a new file counts on all alike\n"):close()
+  for _, id in ipairs(c.ids) do
+    c[id]:kill()
+    c[id]:restart()
+  end
+  await_connections(c)
+
+  replace(c, "n3", nil)
+  await_connections(c)
+  status, text = members.command("cluster", "script", c.n1:at(), new)
+  lu.assertEquals(status, 0, text)
+  lu.assertEquals(c.n3:call({ type = "read", key = 1 }).value, 3)
+  replace(c, "n3", released_program())
+  c.n3.process:expect_stderr "which its version of vortex-lua cannot follow"
+  replace(c, "n3", nil)
   assert_works(c, 2)
 end

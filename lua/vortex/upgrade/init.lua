@@ -83,7 +83,20 @@ local function propose(step, number, text, is_final)
   return group:try_propose { kind = "script", step = step, number = number, text = text, is_final = is_final }
 end
 
+-- A member whose state differs from the others' cannot propose to that group.
+local function is_excluded()
+  for _, declared in ipairs(raft.declared_groups) do
+    if (declared.group:status().difference or {}).excluded then
+      return true
+    end
+  end
+  return false
+end
+
 local function lead(change)
+  if is_excluded() and group:try_transfer() then
+    return
+  end
   local number = change.script.number
   local version, why = versions.get(change.script)
   local is_final = true

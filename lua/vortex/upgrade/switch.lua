@@ -42,7 +42,7 @@ local function receive(new, kept, from)
     if kept == nil then
       error("migrate returned no state", 0)
     end
-    kept = check.thaw(check.freeze(kept, "what migrate returned")) -- as every later snapshot has to
+    check.freeze(kept, "what migrate returned") -- raises if no later snapshot could be taken
   end
   if new.restore then
     return new.restore(kept)

@@ -46,6 +46,12 @@ local function check_new_group(declared)
   end
 end
 
+-- Whether this member has a state that the real migration could meet.
+local function has_state(declared)
+  local status = declared.group:status()
+  return switch.runs(declared.name) == versions.serving.number and status.applied > 0 and not (status.difference or {}).excluded
+end
+
 local function in_child(script, at_origin)
   script.number = math.maxinteger
   local version, files = must("loading", versions.load, script, at_origin)
@@ -57,7 +63,7 @@ local function in_child(script, at_origin)
   for _, declared in ipairs(version.groups) do
     if not versions.find(versions.serving, declared.name) then
       check_new_group(declared)
-    elseif switch.runs(declared.name) == versions.serving.number and declared.group:status().applied > 0 then -- its state is here
+    elseif has_state(declared) then
       must("the migration of raft " .. declared.name, switch.migrate, declared, versions.first and versions.first.id or "")
     end
   end
