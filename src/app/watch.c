@@ -56,7 +56,8 @@ static uint64_t stamp_of(const struct lab_options *o)
   struct lab_header header;
   lab_header_read(o->base.script, &header);
   const char *workload = o->given & LAB_GIVEN_WORKLOAD ? o->base.workload : header.workload;
-  return file_stamp(o->base.script) + modules_stamp(o->base.script) + (strpbrk(workload, "./") != NULL ? file_stamp(workload) : 0);
+  uint64_t old = o->base.old_script != NULL ? file_stamp(o->base.old_script) : 0;
+  return old + file_stamp(o->base.script) + modules_stamp(o->base.script) + (strpbrk(workload, "./") != NULL ? file_stamp(workload) : 0);
 }
 
 /* Returns the new stamp when it has held for one interval: editors save in several steps. The child has ended then. */

@@ -12,7 +12,7 @@ endforeach()
 
 # What runs in the simulator has a label more: there are no threads in it, so ThreadSanitizer has nothing to look at.
 foreach(name check_command debug faults first_run long_run mistakes nemesis network programs program_examples raft_watch replay scenario
-             services shrink simulator story test_command verdicts workloads)
+             services shrink simulated_upgrade simulator story test_command verdicts workloads)
   if(TEST e2e.${name})
     set_tests_properties(e2e.${name} PROPERTIES LABELS "e2e;simulator")
   endif()

@@ -3,6 +3,7 @@
 local core = require "vortex.core"
 local run_summary = require "vortex.lab.run_summary"
 local transcript = require "vortex.lab.transcript"
+local upgrade_check = require "vortex.lab.upgrade_check"
 local history_pairs = require "vortex.lab.history_pairs"
 local format = require "vortex.lab.format"
 
@@ -455,6 +456,8 @@ function M.give(workload, test, history, malformed, facts)
   if result.valid ~= true and (counts.invoked > 0 or #problems == 0) then -- after a failed start there is nothing to check
     problems[#problems + 1] = result
   end
+  local broken = upgrade_check.reason(history, counts.errors, facts.mistakes)
+  problems[#problems + 1] = broken and problem("upgrade", broken)
   if not facts.cut_short then
     problems[#problems + 1] = availability(test.wanted_availability, counts, history)
     local nothing, little = statistics(counts, facts, history)
