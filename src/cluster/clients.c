@@ -35,7 +35,7 @@ struct client {
   unsigned mistakes;
   bool begun;         /* the first byte of a line has arrived */
   bool local;         /* on this machine */
-  bool is_discarding; /* after a line that is too long */
+  bool is_discarding; /* see close_gently() */
   char host[INET6_ADDRSTRLEN];
 };
 
@@ -259,6 +259,16 @@ static void take_line(struct client *client, struct slice said)
   }
 }
 
+/* Closing at once would reset the connection, and a client that is still writing would never see its error. So only the sending side is
+ * closed, and input is discarded until the client closes, or patience_ms have passed. */
+static void close_gently(struct client *client)
+{
+  client->is_discarding = true;
+  client->active_ms = uv_now(client->clients->config.hub->loop);
+  client->unanswered[0] = client->unanswered[1] = 0;
+  count_asked(client, 0);
+}
+
 /* Whether the connection begins with a JSON object, or with nothing yet. A web page that is open on this machine can send HTTP here, with
  * lines of its own choice in the body. No HTTP method begins with a brace (RFC 9110, sections 5.6.2 and 9.1). */
 static bool begins_well(struct client *client, struct slice bytes)
@@ -272,12 +282,10 @@ static bool begins_well(struct client *client, struct slice bytes)
   complain(client, slice_of("", 0),
            "a connection begins with a JSON object, as {\"body\":{\"type\":\"read\",\"msg_id\":1}}: here is no HTTP (--http), and no TLS "
            "without --tls-cert");
-  stream_close(&client->stream);
+  close_gently(client);
   return false;
 }
 
-/* Closing at once would reset the connection, and a client that is still writing would never see the error. So only the sending side is
- * closed, and input is discarded until the client closes, or patience_ms have passed. */
 static void refuse_long_line(struct client *client)
 {
   struct clients *c = client->clients;
@@ -285,10 +293,7 @@ static void refuse_long_line(struct client *client)
   snprintf(text, sizeof text, "a line that is longer than the limit of %zu bytes (--max-line)", c->config.line_max_bytes);
   complain(client, slice_of("", 0), text);
   count_rejection(c, REJECTED_TOO_LARGE, client->host, text);
-  client->is_discarding = true;
-  client->active_ms = uv_now(c->config.hub->loop);
-  client->unanswered[0] = client->unanswered[1] = 0;
-  count_asked(client, 0);
+  close_gently(client);
 }
 
 static void client_drained(void *self)
@@ -308,7 +313,7 @@ static size_t client_read(void *self, struct slice bytes)
   }
   size_t taken = client->begun ? 0 : json_lead(bytes);
   if (!client->begun && !begins_well(client, slice_of(bytes.ptr + taken, bytes.len - taken))) {
-    return taken;
+    return bytes.len;
   }
   while (!client->stream.paused && !client->stream.closing) {
     size_t from = taken + client->searched;
@@ -434,6 +439,10 @@ static bool drop_oldest_silent(struct clients *c)
 {
   list_each (struct client, client, &c->silent, in_silent) {
     list_remove(&client->in_silent);
+    if (client->is_discarding && !client->stream.closing) { /* it has its error */
+      stream_close(&client->stream);
+      return true;
+    }
     if (!client->stream.closing) {
       client_protocol_error(buf_slice(&c->node), stream_out(&client->stream), ERROR_BUSY, slice_of("", 0),
                             "this member has too many clients, and this one has not spoken yet");
