@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cluster/backup_store.h"
 #include "cluster/client_protocol.h"
 #include "cluster/clients.h"
 #include "cluster/http.h"
@@ -63,7 +64,7 @@ struct cluster {
   struct peers *peers;     /* NULL before the start */
   struct clients *clients; /* NULL until the member serves */
   struct http_port http[HTTP_PORTS];
-  struct child_process *backup_child; /* NULL before the first backup */
+  struct backup_store backup;
   struct upkeep upkeep;
   struct readiness readiness;
   struct histogram proposals;            /* times of the applied ones */
@@ -82,6 +83,13 @@ struct cluster {
 };
 
 /* ---- in ---- */
+
+static void end_reply(struct buf *reply, const struct json_envelope *request)
+{
+  buf_append_str(reply, request->msg_id.len > 0 ? ",\"in_reply_to\":" : "");
+  buf_append_slice(reply, request->msg_id);
+  buf_append_str(reply, "}}\n");
+}
 
 /* NULL, or why this member cannot be accepted. */
 static const char *accept_member(struct cluster *c, const char *id)
@@ -118,9 +126,7 @@ static void answer_accept(struct cluster *c, const struct json_envelope *request
     host_log_printf(host_log(c->host), LOG_WARN, "as told by `vortex-lua cluster accept`: %.*s", (int)text.len - 1, text.data);
     buf_printf(&reply, "{\"src\":\"%s\",\"body\":{\"type\":\"vortex.cluster.accept_ok\"", self);
     json_add_string(&reply, "text", buf_slice(&text));
-    buf_append_str(&reply, request->msg_id.len > 0 ? ",\"in_reply_to\":" : "");
-    buf_append_slice(&reply, request->msg_id);
-    buf_append_str(&reply, "}}\n");
+    end_reply(&reply, request);
   }
   clients_send(c->clients, request->src, buf_slice(&reply));
   buf_free(&id);
@@ -128,12 +134,26 @@ static void answer_accept(struct cluster *c, const struct json_envelope *request
   buf_free(&reply);
 }
 
+/* False: the request is not for a line of the kept backup, and the node answers it. */
+static bool answer_backup(struct cluster *c, const struct json_envelope *request)
+{
+  struct buf reply = {0};
+  buf_printf(&reply, "{\"src\":\"%s\",\"body\":{\"type\":\"vortex.cluster.backup_ok\"", c->config->node);
+  bool is_kept = backup_store_answer(&c->backup, request->body, &reply);
+  if (is_kept) {
+    end_reply(&reply, request);
+    clients_send(c->clients, request->src, buf_slice(&reply));
+  }
+  buf_free(&reply);
+  return is_kept;
+}
+
 static void on_client_line(void *arg, struct slice line, const struct json_envelope *e)
 {
   struct cluster *c = arg;
   if (slice_equal(e->type, SLICE("vortex.cluster.accept"))) {
     answer_accept(c, e);
-  } else {
+  } else if (!slice_equal(e->type, SLICE("vortex.cluster.backup")) || !answer_backup(c, e)) {
     host_receive_scanned(c->host, line, e);
   }
 }
@@ -373,6 +393,11 @@ static void on_refused(void *arg)
   }
 }
 
+struct backup_store *cluster_backup(struct cluster *c)
+{
+  return &c->backup;
+}
+
 struct identity *cluster_identity(struct cluster *c)
 {
   return &c->identity;
@@ -479,16 +504,6 @@ static bool transport_begin_shutdown(void *self)
 static void on_work(void *host)
 {
   host_work(host);
-}
-
-bool cluster_run_backup(struct cluster *c, node_child_fn make, node_child_done_fn made, void *arg)
-{
-  size_t bytes = 0; /* for the child's time limit */
-  uv_resident_set_memory(&bytes);
-  if (c->backup_child == NULL) {
-    c->backup_child = child_process_new(host_loop(c->host), on_work, c->host);
-  }
-  return c->backup_child != NULL && child_process_run(c->backup_child, bytes + CHILD_PROCESS_MIN_BYTES, make, made, arg);
 }
 
 static unsigned reserved_fds(const struct cluster *c)
@@ -638,9 +653,7 @@ static void transport_close_handles(void *self)
   if (c->peers != NULL) {
     peers_close(c->peers);
   }
-  if (c->backup_child != NULL) {
-    child_process_close(c->backup_child);
-  }
+  backup_store_close(&c->backup);
   for (size_t i = 0; i < HTTP_PORTS; i++) {
     if (c->http[i].server != NULL) {
       http_close(c->http[i].server);
@@ -670,9 +683,7 @@ static void transport_free(void *self)
       close(c->http[i].fd);
     }
   }
-  if (c->backup_child != NULL) {
-    child_process_free(c->backup_child);
-  }
+  backup_store_free(&c->backup);
   if (c->clients != NULL) {
     clients_free(c->clients);
   } else if (c->client_fd >= 0) {
@@ -855,7 +866,7 @@ int cluster_open(struct host *h, const struct cluster_config *config, struct tra
 {
   struct cluster *c = memory_must(calloc(1, sizeof *c));
   struct buf why = {0};
-  c->host = h;
+  c->host = c->backup.host = h;
   c->config = config;
   c->hub.loop = host_loop(h);
   c->peer_fd = c->client_fd = -1;

@@ -12,10 +12,10 @@
 
 #include "cluster/membership.h"
 #include "cluster/tls.h"
-#include "node/env.h"
 
 #define CLUSTER_SEGMENT_BYTES (64u << 20) /* size of a segment of the log */
 
+struct backup_store;
 struct cluster;
 struct host;
 struct identity;
@@ -65,9 +65,7 @@ void cluster_describe(const struct cluster *c, struct buf *out);
  * (host/histogram.h),"failed_proposals":{ERROR:COUNT},"rejected":{PORT:{KIND:COUNT}}, "log_lost"}, and the fields of upkeep_write(). */
 void cluster_measure(const struct cluster *c, struct buf *out);
 
-/* run_in_child() of node/env.h for a backup, however small. It has a child of its own, so that no snapshot has to be encoded on the loop.
- */
-bool cluster_run_backup(struct cluster *c, node_child_fn make, node_child_done_fn made, void *arg);
+struct backup_store *cluster_backup(struct cluster *c);
 
 /* The identity of this member, with its data folder. Borrowed. */
 struct identity *cluster_identity(struct cluster *c);
