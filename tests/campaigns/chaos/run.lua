@@ -16,6 +16,7 @@ local scratch = require "support.scratch"
 
 local clients = require "clients"
 local faults = require "faults"
+local script_change = require "script_change"
 local world = require "world"
 
 local PAUSE_MS = 15 -- of each client between operations, on average
@@ -176,7 +177,9 @@ local function round(number)
     first_key = trial.last_key or 0,
   }
   trial.load = load
+  local end_changes = script_change.start(trial)
   torment(load)
+  say("%s", end_changes())
   local before = load.served
   process.wait_until(function()
     return load.served >= before + SERVED
