@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <lauxlib.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "base/error.h"
@@ -49,7 +50,7 @@ static int l_was_downgraded(lua_State *L)
 /* Lua: refuse_older(): members that cannot change scripts are rejected from here on */
 static int l_refuse_older(lua_State *L)
 {
-  identity_of(L)->must_know = HELLO_KNOWS_SCRIPTS;
+  identity_refuse_older(identity_of(L));
   return 0;
 }
 
@@ -69,7 +70,7 @@ static int run_trial(void *arg, struct buf *out)
 {
   lua_State *L = ((struct script_host *)arg)->caller;
   dup2(open("/dev/null", O_WRONLY), STDERR_FILENO); /* 1 and 2 are closed: the script's files would get them */
-  alarm((unsigned)lua_tointeger(L, 2));
+  setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = (time_t)lua_tointeger(L, 2)}, NULL);
   lua_settop(L, 1);
   if (lua_pcall(L, 0, 1, 0) != LUA_OK || !lua_isstring(L, -1)) {
     return ERROR_CRASH;
@@ -87,7 +88,7 @@ static void on_trial_done(void *arg, int error, struct buf *made)
   }
 }
 
-/* Lua: begin_trial(fn, seconds) -> whether a child runs fn, for at most that long; false while there is another child */
+/* Lua: begin_trial(fn, seconds) -> whether a child runs fn, with that much processor time; false while there is another child */
 static int l_begin_trial(lua_State *L)
 {
   struct script_host *h = self_of(L);

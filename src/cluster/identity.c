@@ -18,6 +18,9 @@
 #define LOCK_NAME "lock"
 #define MET_MAX   65536 /* members remembered */
 
+/* Versions without HELLO_KNOWS_SCRIPTS cannot read this line, and do not start. They would take a changed script's entries for nothing. */
+#define NEEDS_SCRIPTS "needs scripts"
+
 /* The newest known start of another member. */
 struct identity_peer {
   uint64_t incarnation;
@@ -39,6 +42,7 @@ static void write_all(const struct identity *id, struct buf *out)
     memcpy(h.from, id->known_peers.slots[i].key, id->known_peers.slots[i].key_len);
     hello_write(out, &h);
   }
+  buf_append_str(out, id->must_know > 0 ? NEEDS_SCRIPTS "\n" : "");
 }
 
 /* 0, or -1 with errno. */
@@ -84,8 +88,10 @@ static int load(struct identity *id, struct buf *why)
     if (text.data[i] != '\n') {
       continue;
     }
-    result = hello_read(slice_of(text.data + begin, i - begin), &h);
-    if (result == 0 && begin == 0) {
+    struct slice line = slice_of(text.data + begin, i - begin);
+    if (begin > 0 && slice_equal(line, SLICE(NEEDS_SCRIPTS))) {
+      id->must_know = HELLO_KNOWS_SCRIPTS;
+    } else if ((result = hello_read(line, &h)) == 0 && begin == 0) {
       id->self = h;
     } else if (result == 0) {
       remember(id, &h);
@@ -207,6 +213,14 @@ bool identity_has_met(const struct identity *id, const struct hello *other)
 {
   const struct identity_peer *m = dict_get(&id->known_peers, slice_of(other->from, strlen(other->from)));
   return m != NULL && m->folder == other->folder;
+}
+
+void identity_refuse_older(struct identity *id)
+{
+  if (id->must_know == 0) {
+    id->must_know = HELLO_KNOWS_SCRIPTS;
+    (void)save(id);
+  }
 }
 
 bool identity_knows(const struct identity *id, const char *other, uint64_t what)

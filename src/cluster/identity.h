@@ -39,6 +39,9 @@ void identity_close(struct identity *id);
 /* Whether this node has met the member before, with the same folder. */
 bool identity_has_met(const struct identity *id, const struct hello *other);
 
+/* Shuts out versions without HELLO_KNOWS_SCRIPTS, as members and from this folder. If that cannot be saved, the next change saves it. */
+void identity_refuse_older(struct identity *id);
+
 /* Whether the last hello of this member, in any start of this node, has said that it knows this (hello.knows). */
 bool identity_knows(const struct identity *id, const char *other, uint64_t what);
 

@@ -175,6 +175,7 @@ static void raised(struct script *s, struct task *t)
     if (cut_short(s)) {
       node_log(s->node, LOG_INFO, "on_init did not end before the node");
     } else {
+      t->version->call_failed = errors_is_object(s->L, -1);
       task_log_error(s, t, "on_init", t->origin);
       version_init_ended(s, t->version, true);
     }

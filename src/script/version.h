@@ -33,6 +33,7 @@ struct version {
   int exits_ref;
   bool init_begun;
   bool init_ended;
+  bool call_failed; /* on_init has ended with an error object, such as a timeout, and not by a mistake in its code */
   uint64_t retired_ns;
 };
 

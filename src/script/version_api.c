@@ -53,11 +53,20 @@ static int l_unload(lua_State *L)
   return 0;
 }
 
-/* Lua: stage() -> that of the serving version */
+/* Lua: stage() -> that of the serving version, and its call_failed */
 static int l_stage(lua_State *L)
 {
   enum version_stage stage = script_of(L)->versions.serving->stage;
   lua_pushstring(L, stage == VERSION_STARTING ? "starting" : stage == VERSION_FAILED ? "failed" : "serving");
+  lua_pushboolean(L, script_of(L)->versions.serving->call_failed);
+  return 2;
+}
+
+/* Lua: is_deaf(version) -> whether it has started without any handler */
+static int l_is_deaf(lua_State *L)
+{
+  const struct version *v = check_version(L);
+  lua_pushboolean(L, v->init_ended && v->handlers.len == 0 && v->default_handler == LUA_NOREF);
   return 1;
 }
 
@@ -162,6 +171,7 @@ int version_api_open(lua_State *L)
       {"serve", l_serve},
       {"unload", l_unload},
       {"stage", l_stage},
+      {"is_deaf", l_is_deaf},
       {"has_late_groups", l_has_late_groups},
       {"hold_requests", l_hold_requests},
       {"defer", l_defer},

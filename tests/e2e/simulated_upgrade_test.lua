@@ -101,6 +101,11 @@ function TestUpgrade.test_a_loop_of_the_old_script_ends()
   suite.assert_words(test(0, old, NEW, "--log-stderr", table.unpack(CALM)), "ended after 10 s")
 end
 
+function TestUpgrade.test_a_failed_call_in_on_init_ends_the_node()
+  local new = scratch.script(scratch.read(NEW) .. "vortex.on_init(function() vortex.kv('lin-kv'):read 'nothing' end)")
+  suite.assert_words(test(1, OLD, new, "--log-stderr", table.unpack(CALM)), "on_init has failed: stopping")
+end
+
 function TestUpgrade.test_a_refusal_is_a_failure()
   suite.assert_words(test(1, OLD, edited(NEW, "local apply = {}", "error 'a typo'"), table.unpack(CALM)), "does not load", "a typo")
   local new = edited(NEW, "local entries = {}", "vortex.error('abort', 'no way')")

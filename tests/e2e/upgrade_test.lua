@@ -131,8 +131,12 @@ function TestUpgrade:test_the_script_changes_only_when_all_members_can_follow()
   status, text = members.command("cluster", "script", c.n1:at(), new)
   lu.assertEquals(status, 0, text)
   lu.assertEquals(c.n3:call({ type = "read", key = 1 }).value, 3)
-  replace(c, "n3", released_program())
-  c.n3.process:expect_stderr "which its version of vortex-lua cannot follow"
-  replace(c, "n3", nil)
+  lu.assertEquals(c.n3:call({ type = "revision", key = 1 }).revision, 1)
+  c.n3:kill()
+  lu.assertStrContains(process.run({ file = released_program(), args = c.n3.args }).stderr_text, "identity is damaged")
+  c.n3:restart()
   assert_works(c, 2)
+  members.join(c, "n4", nil, function(m)
+    m.program = released_program()
+  end).process:expect_stderr "which its version of vortex-lua cannot follow"
 end

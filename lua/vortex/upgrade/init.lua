@@ -18,6 +18,7 @@ local versions = require "vortex.upgrade.versions"
 local PERIOD = 0.25 -- seconds between two checks; entries of a change cause one at once
 local HOLD = 0.5 -- seconds for which requests wait for a change; later ones may get error 11
 local PATIENCE = 5 -- seconds for a group to apply an entry of a change
+local LINGER = 5 -- seconds for which a member stays after a call has failed in on_init
 local TIMEOUT, UNAVAILABLE = 0, 11
 
 local M = {}
@@ -147,6 +148,18 @@ local function activate(script)
   core.log("info", ("the script is %s (change %d)"):format(bundle.title(script), script.number))
 end
 
+local failed_at
+
+-- A call that has failed in on_init may succeed at the next start, so the member ends as with its first script. Not at once: the reason may
+-- be a later script, of which it has yet to learn.
+local function end_if_call_failed()
+  failed_at = select(2, native.stage()) and not M.scripts.change and (failed_at or core.now())
+  if failed_at and core.now() - failed_at > LINGER then
+    core.log("error", "on_init has failed: stopping")
+    native.fail()
+  end
+end
+
 local seen, seen_at = 0, 0 -- the newest change under way, and when this member learnt of it
 
 --- Does what the replicated state asks of this member. After a restart that state is old for a while: no step leads back.
@@ -165,6 +178,7 @@ function M.check()
     once_at_a_time(group, lead, change)
   end
   abort_ended()
+  end_if_call_failed()
   versions.sweep(switch.uses)
   on_check()
 end

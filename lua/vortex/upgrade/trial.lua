@@ -13,7 +13,7 @@ local versions = require "vortex.upgrade.versions"
 local POLL = 0.02 -- seconds
 local SILENCE = 3 -- seconds without an answer, after which a member counts as down
 local FORK_TIMEOUT = 10 -- seconds that another child, such as that of a snapshot, may keep a trial waiting
-local CHILD_SECONDS = 10
+local CHILD_SECONDS = 10 -- of processor time
 local WORK_SECONDS = 2 -- of processor time for loading, and for a group's migration: the real one blocks the member, and ends it after 4
 local REMEMBERED = 10 -- seconds for which a result can be fetched
 local GROUPS_MAX = 255 -- NODE_GROUPS_MAX, less vortex.cluster
@@ -57,6 +57,8 @@ local function in_child(script, at_origin)
   local version, files = must("loading", versions.load, script, at_origin)
   if at_origin then
     return { script = bundle.pack(files) }
+  elseif native.is_deaf(version.handle) and not native.is_deaf(versions.serving.handle) then
+    error("it has no handler: is this an empty file, or a module?", 0)
   elseif #version.groups > GROUPS_MAX then
     error("it has too many Raft groups", 0)
   end
@@ -89,7 +91,7 @@ local function try_here(script, at_origin)
     end
     done, text = host.trial_result()
   end
-  return text and core.decode(text) or { why = ("it ends the process, or does not load and migrate within %d s"):format(CHILD_SECONDS) }
+  return text and core.decode(text) or { why = "it ends the process, or takes too long to load and migrate" }
 end
 
 local function refuse(script, id, result)
