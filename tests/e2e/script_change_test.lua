@@ -118,6 +118,7 @@ function TestCommand.test_each_entry_is_applied_by_its_script()
   assert_points(c, 14, 10)
   c.n3.process:expect_stderr "this member runs the cluster's script"
   lu.assertEquals(c.n3:call({ type = "read" }).from, first)
+  c.n3:call { type = "vortex.cluster.health" }
   suite.assert_words(expect(0, "cluster", "status", c.n3:at()), status(c.n1).script.id .. "; before it: ", first)
   suite.assert_words(change(c.n1, counter(10, DOUBLE)), "is active already")
   suite.assert_words(expect(0, "cluster", "script", c.n3:at(), "--previous"), first .. " is active")

@@ -272,7 +272,7 @@ function M.status()
     return script and { id = script.id, name = script.name }
   end
   local status = brief(folder.kept and folder.kept.active or active() or folder.file)
-  if status then
+  if status and upgrade.active_number() >= versions.serving.number then -- not while the log is replayed
     status.previous, status.next = brief(previous()), brief(upgrade.scripts.change and upgrade.scripts.change.script)
     status.waiting = is_file_new() and brief(folder.file) or nil
   end
