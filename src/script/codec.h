@@ -21,12 +21,13 @@
 
 struct script;
 
-/* The decoder's cache of names: keys and types repeat, and finding them here is faster than having Lua intern them. Zero = empty. */
+/* The decoder's cache of names: keys and types repeat, and finding them here is faster than having Lua intern them. A name keeps its
+ * place for good. */
 #define CODEC_NAMES 64
 struct codec_name {
-  const char *bytes; /* of the Lua string */
-  unsigned len;
-  int ref; /* keeps it in the registry */
+  uint64_t head, tail; /* its first and last eight bytes */
+  unsigned len;        /* 0 = free */
+  int ref;             /* of the Lua string, in the registry */
 };
 
 /* The reason for an encoding error, such as "NaN", and the path to the value, such as "messages[3].x". */

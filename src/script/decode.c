@@ -1,13 +1,15 @@
 /* JSON text to Lua values. The scanner has accepted the text, so nothing is checked here. Elements are collected on the stack in
  * batches, so that most tables are created with their final size. */
+#include "base/mix.h"
 #include "script/codec.h"
 #include "script/internal.h"
 #include "json/inline.h"
 #include "json/read.h"
 #include "json/scan.h"
 
-#define BATCH      32 /* values collected on the stack before they go into a table */
-#define NAME_BYTES 16 /* longest name in the cache */
+#define BATCH       32 /* values collected on the stack before they go into a table */
+#define NAME_BYTES  16 /* longest name in the cache */
+#define NAME_PLACES 4  /* in which a name may be */
 
 struct decoder {
   struct script *script;
@@ -26,8 +28,7 @@ static inline const char *skip_space(const char *at)
   return at;
 }
 
-/* Pushes a string; `at` is behind the opening quote. */
-static const char *string(struct decoder *d, const char *at)
+static __attribute__((noinline)) const char *any_string(struct decoder *d, const char *at)
 {
   bool plain;
   const char *end = json_string_end_within(at, d->end, &plain);
@@ -43,53 +44,57 @@ static const char *string(struct decoder *d, const char *at)
   return end + 1;
 }
 
-/* Pushes a name that is not in the cache. One that ends with a digit is mostly data, and stays out. */
-static void learn_name(lua_State *L, struct codec_name *known, struct slice text)
+/* Pushes a string; `at` is behind the opening quote. */
+static JSON_INLINE const char *string(struct decoder *d, const char *at)
 {
-  const char *bytes = lua_pushlstring(L, text.ptr, text.len);
-  if (text.len > NAME_BYTES || json_is_digit(text.ptr[text.len - 1])) {
-    return;
+  const char *end = json_plain_end(at, d->end);
+  if (*end != '"') {
+    return any_string(d, at);
   }
-  lua_pushvalue(L, -1);
-  if (known->len == 0) {
-    known->ref = luaL_ref(L, LUA_REGISTRYINDEX);
-  } else {
-    lua_rawseti(L, LUA_REGISTRYINDEX, known->ref);
-  }
-  known->bytes = bytes;
-  known->len = (unsigned)text.len;
+  lua_pushlstring(d->L, at, (size_t)(end - at));
+  return end + 1;
 }
 
-/* As string(), by way of the cache. Sets one bit in *mark, the same for equal names; all bits if the name is not plain. */
+/* Pushes a name, and gives it the free place. One that ends with a digit is mostly data, and stays out. */
+static __attribute__((noinline)) void learn_name(lua_State *L, struct codec_name *place, struct slice text, uint64_t head, uint64_t tail)
+{
+  lua_pushlstring(L, text.ptr, text.len); /* may run a finaliser that decodes */
+  if (place->len == 0 && !json_is_digit(text.ptr[text.len - 1])) {
+    lua_pushvalue(L, -1);
+    int ref = luaL_ref(L, LUA_REGISTRYINDEX);
+    *place = (struct codec_name){head, tail, (unsigned)text.len, ref};
+  }
+}
+
+/* As string(), by way of the cache. *mark has one bit for the name's place, or all bits if it had none. */
 static JSON_INLINE const char *name(struct decoder *d, const char *at, uint64_t *mark)
 {
   const char *end = json_plain_end(at, d->end);
   size_t len = (size_t)(end - at);
-  if (*end != '"' || len == 0) {
-    *mark = UINT64_MAX;
-    return string(d, at);
+  *mark = UINT64_MAX;
+  if (*end != '"' || len == 0 || len > NAME_BYTES) {
+    return any_string(d, at);
   }
-  /* These factors spread the names of Maelstrom's workloads well. */
-  size_t place = (len * 13 + (size_t)at[0] * 3 + (size_t)at[1] * 3 + (size_t)end[-1]) % CODEC_NAMES;
-  struct codec_name *known = &d->script->names[place];
-  *mark = UINT64_C(1) << place;
-  if (slice_equal(slice_of(known->bytes, known->len), slice_of(at, len))) {
-    lua_rawgeti(d->L, LUA_REGISTRYINDEX, known->ref);
-  } else {
-    learn_name(d->L, known, slice_of(at, len));
+  uint64_t head = len < 8 ? mix_short_word(at, len) : json_load_word(at);
+  uint64_t tail = len < 8 ? 0 : json_load_word(end - 8);
+  size_t first = (size_t)((head + tail) * UINT64_C(0x9e3779b97f4a7c15) >> 58);
+  for (size_t i = first;; i++) {
+    struct codec_name *place = &d->script->names[i % CODEC_NAMES];
+    if (place->head == head && place->tail == tail && place->len == len) {
+      lua_rawgeti(d->L, LUA_REGISTRYINDEX, place->ref);
+      *mark = UINT64_C(1) << i % CODEC_NAMES;
+      return end + 1;
+    }
+    if (place->len == 0 || i + 1 == first + NAME_PLACES) {
+      learn_name(d->L, place, slice_of(at, len), head, tail);
+      return end + 1;
+    }
   }
-  return end + 1;
 }
 
-static const char *number(struct decoder *d, const char *at)
+static __attribute__((noinline)) const char *any_number(struct decoder *d, const char *at)
 {
-  uint64_t small;
-  const char *p = json_read_digits(at + (*at == '-'), d->end, &small);
-  bool whole = *p != '.' && *p != 'e' && *p != 'E';
-  if (whole && p - at <= 18) { /* 18 digits cannot overflow int64 */
-    lua_pushinteger(d->L, *at == '-' ? -(lua_Integer)small : (lua_Integer)small);
-    return p;
-  }
+  const char *p = at;
   while ((*p >= '0' && *p <= '9') || *p == '.' || *p == 'e' || *p == 'E' || *p == '+' || *p == '-') {
     p++;
   }
@@ -100,6 +105,17 @@ static const char *number(struct decoder *d, const char *at)
   } else {
     lua_pushnumber(d->L, real);
   }
+  return p;
+}
+
+static JSON_INLINE const char *number(struct decoder *d, const char *at)
+{
+  uint64_t natural;
+  const char *p = json_read_digits(at, d->end, &natural);
+  if (p == at || p - at > 18 || *p == '.' || (*p | 0x20) == 'e') { /* 18 digits cannot overflow int64 */
+    return any_number(d, at);
+  }
+  lua_pushinteger(d->L, (lua_Integer)natural);
   return p;
 }
 
@@ -233,8 +249,12 @@ static JSON_INLINE const char *value(struct decoder *d, const char *at)
 void codec_decode(struct script *s, lua_State *L, struct slice text)
 {
   struct decoder d = {.script = s, .L = L, .end = text.ptr + text.len};
-  luaL_checkstack(L, 8, "JSON");
-  value(&d, skip_space(text.ptr));
+  if (text.ptr[0] == '{') {
+    object(&d, text.ptr + 1);
+  } else {
+    luaL_checkstack(L, 8, "JSON");
+    value(&d, skip_space(text.ptr));
+  }
   if (d.replaced > 0 && s->node != NULL && node_may_warn(s->node)) {
     node_log(s->node, LOG_WARN, "replaced %d unpaired surrogate(s) in strings by U+FFFD", d.replaced);
   }

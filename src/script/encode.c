@@ -39,7 +39,7 @@ struct encoder {
   const void *open[JSON_DEPTH_MAX]; /* tables being encoded, outermost first */
 };
 
-static int value(struct encoder *e, int index);
+static inline int value(struct encoder *e, int index);
 
 /* ---- errors ---- */
 
@@ -98,7 +98,7 @@ static int string(struct encoder *e, const char *bytes, size_t len)
   return json_write_string(e->out, slice_of(bytes, len)) == 0 ? 0 : fail(e, "a string that is not UTF-8");
 }
 
-static int number(struct encoder *e, int index)
+static inline int number(struct encoder *e, int index)
 {
   if (lua_isinteger(e->L, index)) {
     json_write_integer(e->out, lua_tointeger(e->L, index));
@@ -307,7 +307,7 @@ static int collect(struct encoder *e, int index, struct digits *digits)
   return 0;
 }
 
-static int member(struct encoder *e, const struct script_field *f)
+static inline int member(struct encoder *e, const struct script_field *f)
 {
   if (string(e, f->key, f->len) != 0) {
     return -1;
@@ -387,20 +387,13 @@ static int table(struct encoder *e, int index)
   return object(e, index, tag == OBJECT);
 }
 
-static int value(struct encoder *e, int index)
+static int other_value(struct encoder *e, int index, int type)
 {
   lua_State *L = e->L;
-  switch (lua_type(L, index)) {
+  switch (type) {
   case LUA_TBOOLEAN:
     buf_append_str(e->out, lua_toboolean(L, index) ? "true" : "false");
     return 0;
-  case LUA_TNUMBER:
-    return number(e, index);
-  case LUA_TSTRING: {
-    size_t len;
-    const char *bytes = lua_tolstring(L, index, &len);
-    return string(e, bytes, len);
-  }
   case LUA_TLIGHTUSERDATA:
     if (lua_touserdata(L, index) != NULL) {
       return unencodable(e, index);
@@ -422,6 +415,18 @@ static int value(struct encoder *e, int index)
   int result = table(e, index);
   e->depth--;
   return result;
+}
+
+/* Numbers and strings, the most frequent values, are written without a further call. */
+static inline __attribute__((always_inline)) int value(struct encoder *e, int index)
+{
+  int type = lua_type(e->L, index);
+  if (type == LUA_TSTRING) {
+    size_t len;
+    const char *bytes = lua_tolstring(e->L, index, &len);
+    return string(e, bytes, len);
+  }
+  return type == LUA_TNUMBER ? number(e, index) : other_value(e, index, type);
 }
 
 int codec_encode(struct script *s, lua_State *L, int index, struct buf *out, struct codec_error *error)
@@ -453,13 +458,15 @@ static int write_type(struct encoder *e, const struct script_field *f, struct sl
     return 0;
   }
   int result;
+  size_t len = 0;
+  const char *bytes = f != NULL && lua_type(e->L, f->slot) == LUA_TSTRING ? lua_tolstring(e->L, f->slot, &len) : NULL;
   if (f == NULL) {
     result = fail(e, "missing");
-  } else if (lua_type(e->L, f->slot) != LUA_TSTRING || lua_rawlen(e->L, f->slot) == 0) {
+  } else if (len == 0) {
     result = fail(e, "not a string, or empty");
   } else {
     buf_append_str(e->out, "\"type\":");
-    result = value(e, f->slot);
+    result = string(e, bytes, len);
   }
   return result == 0 ? 0 : in_member(e, "type", 4);
 }
