@@ -23,43 +23,44 @@ void heap_free(struct heap *h)
 /* Without a branch, which the processor could not predict. */
 static bool before(const struct heap_entry *a, const struct heap_entry *b)
 {
-  return (a->deadline < b->deadline) | ((a->deadline == b->deadline) & (a->sequence < b->sequence));
+  __extension__ typedef unsigned __int128 pair;
+  return ((pair)a->deadline << 64 | a->sequence) < ((pair)b->deadline << 64 | b->sequence);
 }
 
-static void put(struct heap *h, size_t at, struct heap_entry *e)
+static void put(struct heap_entry **entries, size_t at, struct heap_entry *e)
 {
-  h->entries[at] = e;
+  entries[at] = e;
   e->place = at + 1;
 }
 
-static void sift_up(struct heap *h, size_t at, struct heap_entry *e)
+static void sift_up(struct heap_entry **entries, size_t at, struct heap_entry *e)
 {
   while (at > 0) {
     size_t parent = (at - 1) / 2;
-    if (!before(e, h->entries[parent])) {
+    if (!before(e, entries[parent])) {
       break;
     }
-    put(h, at, h->entries[parent]);
+    put(entries, at, entries[parent]);
     at = parent;
   }
-  put(h, at, e);
+  put(entries, at, e);
 }
 
 /* Fills the gap at `at`; the entries above it are smaller. `e` was the last leaf and mostly belongs near the leaves again. So the gap
  * moves down to a leaf with one comparison a level, and `e` then moves up if necessary (bottom-up heapsort, Wegener 1993). */
-static void sift_down(struct heap *h, size_t at, struct heap_entry *e)
+static void sift_down(struct heap_entry **entries, size_t len, size_t at, struct heap_entry *e)
 {
   size_t top = at;
-  for (size_t child = 2 * at + 1; child < h->len; child = 2 * at + 1) {
-    child += child + 1 < h->len && before(h->entries[child + 1], h->entries[child]);
-    put(h, at, h->entries[child]);
+  for (size_t child = 2 * at + 1; child < len; child = 2 * at + 1) {
+    child += child + 1 < len && before(entries[child + 1], entries[child]);
+    put(entries, at, entries[child]);
     at = child;
   }
-  while (at > top && before(e, h->entries[(at - 1) / 2])) {
-    put(h, at, h->entries[(at - 1) / 2]);
+  while (at > top && before(e, entries[(at - 1) / 2])) {
+    put(entries, at, entries[(at - 1) / 2]);
     at = (at - 1) / 2;
   }
-  put(h, at, e);
+  put(entries, at, e);
 }
 
 void heap_push(struct heap *h, struct heap_entry *e)
@@ -76,7 +77,7 @@ void heap_push(struct heap *h, struct heap_entry *e)
   }
   e->sequence = h->next_sequence++;
   h->len++;
-  sift_up(h, h->len - 1, e);
+  sift_up(h->entries, h->len - 1, e);
 }
 
 void heap_remove(struct heap *h, struct heap_entry *e)
@@ -91,8 +92,8 @@ void heap_remove(struct heap *h, struct heap_entry *e)
   }
   /* The last leaf fills the gap. It may come from another branch, so it can belong above the gap as well as below it. */
   if (at > 0 && before(last, h->entries[(at - 1) / 2])) {
-    sift_up(h, at, last);
+    sift_up(h->entries, at, last);
   } else {
-    sift_down(h, at, last);
+    sift_down(h->entries, h->len, at, last);
   }
 }

@@ -226,33 +226,6 @@ static unsigned slowness(const struct sim *sim, const struct sim_endpoint *e)
   return e->kind == SIM_NODE ? sim->net.links[e->index].slow : 1;
 }
 
-static struct slice rebase(struct slice s, const char *from, const char *to)
-{
-  return s.len == 0 ? s : slice_of(to + (s.ptr - from), s.len);
-}
-
-static bool lies_in(struct slice s, struct slice line)
-{
-  return s.len == 0 || (s.ptr >= line.ptr && s.ptr < line.ptr + line.len);
-}
-
-/* Moves the envelope's slices to the copy of the line, unless one of them had escapes. */
-static void copy_envelope(struct message_in_transit *p, struct slice line, const struct json_envelope *e)
-{
-  p->scanned = lies_in(e->src, line) && lies_in(e->dest, line) && lies_in(e->type, line);
-  if (p->scanned) {
-    p->envelope = (struct json_envelope){
-        .src = rebase(e->src, line.ptr, p->line),
-        .dest = rebase(e->dest, line.ptr, p->line),
-        .body = rebase(e->body, line.ptr, p->line),
-        .type = rebase(e->type, line.ptr, p->line),
-        .msg_id = rebase(e->msg_id, line.ptr, p->line),
-        .in_reply_to = rebase(e->in_reply_to, line.ptr, p->line),
-        .id = rebase(e->id, line.ptr, p->line),
-    };
-  }
-}
-
 static uint64_t draw_delay(const struct sim *sim, const struct sim_endpoint *from, const struct sim_endpoint *to, uint64_t key)
 {
   uint64_t delay = random_between(mix_pair(key, DRAW_SERVICE), sim->config.service_min_ns, sim->config.service_max_ns);
@@ -300,11 +273,21 @@ static struct sim_delivery draw_delivery(const struct sim *sim, const struct sim
   return delivery;
 }
 
-/* Sends a copy of a line. `e` is its envelope; NULL = the receiver's side scans the line again. */
-static void dispatch(struct sim *sim, const struct sim_endpoint *from, struct sim_endpoint *to, struct slice line,
-                     const struct json_envelope *e, uint64_t key, uint64_t id, uint64_t delay_ns)
+static struct message_in_transit *copy_line(struct slice line)
 {
   struct message_in_transit *p = memory_must(malloc(sizeof *p + line.len));
+  p->len = line.len - 1;
+  p->scanned = false;
+  if (line.len > 0) {
+    memcpy(p->line, line.ptr, line.len);
+  }
+  return p;
+}
+
+/* Sends a message; takes it. */
+static void dispatch(struct sim *sim, const struct sim_endpoint *from, struct sim_endpoint *to, struct message_in_transit *p, uint64_t key,
+                     uint64_t id, uint64_t delay_ns)
+{
   p->event = (struct sim_event){.fn = deliver, .arg = p, .drop = free, .owned = true, .origin = sim->origin};
   p->sim = sim;
   p->id = id;
@@ -312,12 +295,6 @@ static void dispatch(struct sim *sim, const struct sim_endpoint *from, struct si
   p->departures = sim->net.leaves;
   p->from_kind = from->kind;
   p->from_index = from->index;
-  p->len = line.len - 1;
-  memcpy(p->line, line.ptr, line.len);
-  p->scanned = false;
-  if (e != NULL) {
-    copy_envelope(p, line, e);
-  }
   sim_push(sim, &p->event, sim->now_ns + delay_ns, key);
 }
 
@@ -331,50 +308,54 @@ static void refuse(struct sim *sim, struct sim_endpoint *from, struct slice line
 void sim_send(struct sim *sim, struct sim_endpoint *from, struct slice line)
 {
   struct net *net = &sim->net;
-  struct json_envelope e;
   uint64_t key = sim_child(sim);
   if (from->mute || from->down) {
     return;
   }
   sim->trace = mix_bytes(sim->trace, line);
   struct sim_endpoint *to = NULL;
-  const char *why = reject_reason(sim, from, line, &e, &to);
+  struct message_in_transit *p = copy_line(line); /* the copy is scanned, so that its receiver can use the envelope */
+  const struct json_envelope *e = &p->envelope;
+  const char *why = reject_reason(sim, from, slice_of(p->line, line.len), &p->envelope, &to);
   if (why != NULL) {
     refuse(sim, from, line, why);
+    free(p);
     return;
   }
   assert(to != NULL);
-  if (from->lenient) { /* a request that is passed on with its client's name travels as the client's, as in Maelstrom */
-    from = dict_get(&net->endpoints, e.src);
+  p->scanned = net->scratch.len == 0; /* otherwise a name had escapes, and lies there */
+  if (from->lenient) {                /* a request that is passed on with its client's name travels as the client's, as in Maelstrom */
+    from = dict_get(&net->endpoints, e->src);
   }
   bool servers = from->kind != SIM_CLIENT && to->kind != SIM_CLIENT;
   uint64_t id = ++net->next_id;
   sim->stats.sent++;
   sim->stats.server_messages += servers;
-  tell(sim, SIM_SENT, id, e.src, e.dest, slice_of(line.ptr, line.len - 1), NULL);
+  tell(sim, SIM_SENT, id, e->src, e->dest, slice_of(line.ptr, line.len - 1), NULL);
   struct sim_delivery delivery = draw_delivery(sim, from, to, key);
   if (sim->config.delivery_fn != NULL) {
-    sim->config.delivery_fn(sim->config.delivery_arg, from, to, &e, &delivery);
+    sim->config.delivery_fn(sim->config.delivery_arg, from, to, e, &delivery);
   }
   if (delivery.lost) {
     sim->stats.lost++;
-    tell(sim, SIM_LOST, id, e.src, e.dest, slice_of(line.ptr, line.len - 1), NULL);
+    tell(sim, SIM_LOST, id, e->src, e->dest, slice_of(line.ptr, line.len - 1), NULL);
+    free(p);
     return;
   }
   if (delivery.copied) {
     sim->stats.duplicated++;
     uint64_t copy = ++net->next_id;
-    tell(sim, SIM_DUPLICATED, copy, e.src, e.dest, slice_of(line.ptr, line.len - 1), NULL);
-    dispatch(sim, from, to, line, &e, copy_key(key), copy, delivery.copy_delay_ns);
+    tell(sim, SIM_DUPLICATED, copy, e->src, e->dest, slice_of(line.ptr, line.len - 1), NULL);
+    dispatch(sim, from, to, copy_line(line), copy_key(key), copy, delivery.copy_delay_ns);
   }
   if (sim->config.reorder_keys) {
     buf_clear(&net->reprinted);
     sim_reserialize(slice_of(line.ptr, line.len - 1), net->reserialize_key, &net->reprinted);
     buf_append_char(&net->reprinted, '\n');
-    dispatch(sim, from, to, buf_slice(&net->reprinted), NULL, key, id, delivery.delay_ns);
-    return;
+    free(p);
+    p = copy_line(buf_slice(&net->reprinted));
   }
-  dispatch(sim, from, to, line, &e, key, id, delivery.delay_ns);
+  dispatch(sim, from, to, p, key, id, delivery.delay_ns);
 }
 
 /* ---- faults ---- */

@@ -71,9 +71,9 @@ static void show_message(struct recorder *r, enum sim_fate fate, struct slice li
   }
 }
 
-static void on_message(void *self, enum sim_fate fate, uint64_t id, struct slice from, struct slice to, struct slice line, const char *why)
+static __attribute__((noinline)) void record_message(struct recorder *r, enum sim_fate fate, uint64_t id, struct slice from,
+                                                     struct slice to, struct slice line, const char *why)
 {
-  struct recorder *r = self;
   if (fate == SIM_REFUSED) {
     line.len -= line.len > 0 && line.ptr[line.len - 1] == '\n';
     keep_refused(r, from, line, why);
@@ -86,6 +86,16 @@ static void on_message(void *self, enum sim_fate fate, uint64_t id, struct slice
   }
   show_message(r, fate, line, why);
   live_view_message(&r->live_view, shown_ns(r), fate, from, to, line, why);
+}
+
+/* Most runs keep and show no messages. */
+static void on_message(void *self, enum sim_fate fate, uint64_t id, struct slice from, struct slice to, struct slice line, const char *why)
+{
+  struct recorder *r = self;
+  const struct lab_config *c = r->config;
+  if (fate == SIM_REFUSED || r->journal != NULL || r->messages != NULL || c->log_net_send || c->log_net_recv || c->view != NULL) {
+    record_message(r, fate, id, from, to, line, why);
+  }
 }
 
 static void write_event(struct recorder *r, const char *kind, const char *who, struct slice what)
