@@ -2,6 +2,8 @@
 --- is sent, uses `sorted_pairs` instead.
 local M = {}
 
+local type = type
+
 local RANK = { boolean = 1, number = 2, string = 3 }
 
 --- Compares by type (false, true, numbers, strings), then by value. Strings are compared by bytes in the C locale.
@@ -31,14 +33,19 @@ end
 ---@param t table<K, V>
 ---@return fun(): K, V
 function M.sorted_pairs(t)
-  local keys = {}
+  local keys, count, kind, less = {}, 0, nil, nil -- only numbers or only strings are sorted by `<`, which is much faster
   for key in pairs(t) do -- order-free: sorted below
-    if not M.has(key) then
-      error(("sorted_pairs: a key of type %s has no order"):format(type(key)), 2)
+    local own = type(key)
+    if own ~= kind then
+      if not RANK[own] then
+        error(("sorted_pairs: a key of type %s has no order"):format(own), 2)
+      end
+      kind, less = own, (kind or own == "boolean") and M.less or nil
     end
-    keys[#keys + 1] = key
+    count = count + 1
+    keys[count] = key
   end
-  table.sort(keys, M.less)
+  table.sort(keys, less)
   local i = 0
   return function()
     local key, value

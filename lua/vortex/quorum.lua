@@ -10,19 +10,33 @@ local UNAVAILABLE = 11
 ---@class vortex.RpcAllOptions: vortex.RpcOptions
 ---@field need? integer how many replies are enough; default: all
 
+local checked = {} -- a copy of the last valid destinations: most calls have the same
+
+local function are_checked(dests)
+  for i = 1, #dests do
+    if checked[i] == nil or dests[i] ~= checked[i] then
+      return false
+    end
+  end
+  return true
+end
+
 local function check_arguments(dests, need)
   if type(dests) ~= "table" then
     error(("rpc_all: a list of node ids expected, not a %s"):format(type(dests)), 3)
   end
-  local seen = {}
-  for i = 1, #dests do
-    local dest = dests[i]
-    if type(dest) ~= "string" then
-      error(("rpc_all: destination %d is a %s, not a node id"):format(i, type(dest)), 3)
-    elseif seen[dest] then
-      error(("rpc_all: %s is named twice"):format(dest), 3)
+  if not are_checked(dests) then
+    local seen = {}
+    for i = 1, #dests do
+      local dest = dests[i]
+      if type(dest) ~= "string" then
+        error(("rpc_all: destination %d is a %s, not a node id"):format(i, type(dest)), 3)
+      elseif seen[dest] then
+        error(("rpc_all: %s is named twice"):format(dest), 3)
+      end
+      seen[dest] = true
     end
-    seen[dest] = true
+    checked = table.move(dests, 1, #dests, 1, {})
   end
   if math.type(need) ~= "integer" or need < 0 or need > #dests then
     error(("rpc_all: need is %s of %d destinations"):format(tostring(need), #dests), 3)
