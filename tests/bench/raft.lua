@@ -63,7 +63,7 @@ function M.measure(self)
   local proposals = tools.scale_rates(lua, loop_cpu)
   row("Lua state machine, 3 nodes in one process", "proposals/s", tools.median(lua), proposals, ">= 200000", proposals >= 200000)
   local ms = tools.scale_times(real, loop) * 1e3
-  row("lin_kv, 5 nodes, 60 s, partitions", "ms", tools.median(real) * 1e3, ms, "<= 200", ms <= 200)
+  row("lin_kv, 5 nodes, 60 s, partitions", "ms", tools.median(real) * 1e3, ms, "<= 150", ms <= 150)
   row("  of the processor", "ms", tools.median(cpu) * 1e3, tools.scale_times(cpu, loop_cpu) * 1e3, "", nil)
 
   print(string.format("\nraft; bare loop here: %.0f messages/s by the clock, %.0f per second of its processor time",

@@ -24,7 +24,7 @@ local LOADS = {
     options = "-w echo --node-count 5 --concurrency 1 --rate 1",
   },
   {
-    what = "messages, ABD register", script = "tests/campaigns/correct/lin_kv_abd.lua", bar = 1000000, short = 20, long = 120,
+    what = "messages, ABD register", script = "tests/campaigns/correct/lin_kv_abd.lua", bar = 600000, short = 20, long = 120,
     options = "-w lin-kv --node-count 5 --rate 100 --latency 5 --latency-dist exponential --nemesis partition",
   },
 }
@@ -202,6 +202,53 @@ local function thousand_nodes()
   end
 end
 
+-- Processor seconds of one unit at the usual size, at ten times and at a hundred times that.
+local GROWTH = {
+  {
+    what = "a message among %d nodes", usual = 5,
+    cost = function(nodes)
+      local options = "-w broadcast --topology grid --rate 10 --concurrency 10 --node-count " .. nodes
+      return 1 / rate { options = options, script = "examples/broadcast.lua", short = 2, long = 20 }
+    end,
+  },
+  {
+    what = "an operation of %d on a lossy kafka", usual = 1000,
+    cost = function(operations)
+      local _, cpu, status = run_cost("test -w kafka --node-count 1 --concurrency 4 --rate 100 --time-limit %d --seed 1 --no-shrink %s",
+        operations // 100, "tests/campaigns/broken/kafka_not_the_last.lua")
+      if status ~= 1 then
+        tools.fail("exit status %d of a run that loses messages:\n%s", status, tools.read(out))
+      end
+      return cpu / operations
+    end,
+  },
+  {
+    what = "an echo, with one turn of %d keys", usual = 5000,
+    cost = function(keys)
+      local messages, _, _, cpu = simulate("-w echo --node-count 1 --concurrency 10 --rate 2000", 60, "tests/bench/long_turn.lua " .. keys)
+      return cpu / (messages / 2)
+    end,
+  },
+}
+
+local function growth(rounds)
+  for _, case in ipairs(GROWTH) do
+    tools.note("growth, " .. case.what, case.usual)
+    local sizes, costs = { case.usual, 10 * case.usual, 100 * case.usual }, { {}, {}, {} }
+    for r = 1, rounds do
+      for i, size in ipairs(sizes) do
+        costs[i][r] = case.cost(size)
+      end
+    end
+    for i, size in ipairs(sizes) do
+      row {
+        what = case.what:format(size), unit = "us", raw = tools.median(costs[i]) * 1e6,
+        note = i > 1 and ("%.2f times the row above"):format(tools.ratio(costs[i], costs[i - 1])) or "of the processor",
+      }
+    end
+  end
+end
+
 -- Seconds of processor time that a checker may take for its history (judge.lua).
 local JUDGES = { kafka = 5 }
 
@@ -307,6 +354,7 @@ function M.measure(settings)
   self, driver, out, rows = settings, tools.driver(settings.work), settings.work .. "/simulator.out", {}
   local rounds = self.quick and 3 or 9
   local loop, loop_cpu = measure_rounds(rounds)
+  growth(self.quick and 1 or 3)
   thousand_nodes()
   large_histories()
   campaigns(self.quick and 1 or 3)

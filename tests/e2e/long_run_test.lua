@@ -120,3 +120,24 @@ function TestLongRun.test_a_long_turn_counts_the_instructions_of_older_coroutine
   ]], "for _, part in ipairs(parts) do part() end", 1)
   suite.assert_words(run.text, "100,000,000 instructions")
 end
+
+function TestLongRun.test_a_node_among_500_seldom_collects()
+  local p = trial.command { "test", "--seed", "1", "-w", "echo", "--node-count", "500", "--concurrency", "1", "--rate", "200",
+    "--time-limit", "5", "--log-stderr", scratch.script [[
+      local vortex, requests, collections = require "vortex", 0, 0
+      local counter = {}
+      function counter.__gc()
+        collections = collections + 1
+        setmetatable({}, counter)
+      end
+      setmetatable({}, counter)
+      vortex.on("echo", function(msg)
+        requests = requests + 1
+        if requests == 800 then print("collections: " .. collections) end
+        return { echo = msg.body.echo }
+      end)
+    ]] }
+  lu.assertEquals(p.exit_code, 0, p.text)
+  local collections = tonumber(p.stderr_text:match "collections: (%d+)")
+  lu.assertTrue(collections >= 1 and collections <= 12, tostring(collections))
+end
