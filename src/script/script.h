@@ -55,6 +55,9 @@ struct script_config {
   void (*trim)(void *alloc_arg);
   int trim_percent;
 
+  /* For states that share a processor: collects young garbage while it is in the caches. Major collections are then not incremental. */
+  bool generational;
+
   lua_State *(*newstate)(lua_Alloc f, void *ud); /* NULL = lua_newstate */
   struct script_cache *cache;                    /* borrowed for the script's life; NULL = none */
   uint64_t turn_instructions;                    /* limit of VM instructions for each call from the node; 0 = none */

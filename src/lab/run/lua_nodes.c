@@ -113,6 +113,7 @@ static void *start(void *self, struct sim_node *sn, unsigned index, unsigned inc
       .alloc_arg = m->arena,
       .trim = c->nodes >= THRIFTY_NODES ? trim : NULL,
       .trim_percent = c->nodes >= CROWDED_NODES ? 12 : 100,
+      .generational = c->nodes < THRIFTY_NODES,
       .newstate = arena_newstate,
       .cache = all->cache,
       .no_environment = true,
