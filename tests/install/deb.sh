@@ -15,7 +15,7 @@ expect 0 '^ExecStart=/usr/bin/vortex-lua ' cat root/usr/lib/systemd/system/vorte
 cd root/usr/share
 has_files vortex-lua/lua/vortex/_meta.lua man/man1/vortex-lua.1.gz doc/vortex-lua/copyright doc/vortex-lua/docs/api.md \
   doc/vortex-lua/examples/echo.lua bash-completion/completions/vortex-lua zsh/vendor-completions/_vortex-lua \
-  fish/vendor_completions.d/vortex-lua.fish
+  fish/vendor_completions.d/vortex-lua.fish doc/vortex-lua/docs/grafana.json
 
 PATH=$work/root/usr/bin:$PATH
 expect 0 init_ok vortex-lua/examples/echo.lua <<'END'
