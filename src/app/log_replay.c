@@ -13,12 +13,11 @@
 #include "app/read_file.h"
 #include "base/error.h"
 #include "base/utf8.h"
+#include "cluster/hello.h"
 #include "lab/checkers/checkers.h"
 #include "lab/run/print.h"
 #include "replica/replay.h"
 #include "script/script.h"
-#include "json/iter.h"
-#include "json/scan.h"
 #include "json/write.h"
 
 #define CLUSTER_GROUP "vortex.cluster"
@@ -42,8 +41,7 @@ struct machine {
 struct member {
   const struct log_replay *replay;
   struct membership membership;
-  struct buf id;
-  struct buf cluster;
+  struct hello self;
   struct buf scripts; /* the file of this name; empty = none */
   struct machine machine;
 };
@@ -116,8 +114,8 @@ static bool machine_open(struct machine *m, const struct member *member, const c
     return machine_failed(m);
   }
   struct buf init = {0};
-  buf_printf(&init, "{\"src\":\"vortex\",\"dest\":\"%s\",\"body\":{\"type\":\"init\",\"node_id\":\"%s\",\"node_ids\":[", member->id.data,
-             member->id.data);
+  buf_printf(&init, "{\"src\":\"vortex\",\"dest\":\"%s\",\"body\":{\"type\":\"init\",\"node_id\":\"%s\",\"node_ids\":[", member->self.from,
+             member->self.from);
   for (size_t i = 0; i < member->membership.count; i++) {
     buf_printf(&init, "%s\"%s\"", i > 0 ? "," : "", member->membership.members[i].id);
   }
@@ -169,15 +167,10 @@ static bool read_in_folder(const struct log_replay *r, const char *name, struct 
 static void read_identity(struct member *m)
 {
   struct buf text = {0};
-  struct json_error error;
-  struct slice node = {0}, cluster = {0};
-  if (read_in_folder(m->replay, "identity", &text) && json_scan(buf_slice(&text), &error) == 0) {
-    json_find(buf_slice(&text), {SLICE("node"), &node}, {SLICE("cluster"), &cluster});
-  }
-  json_value_string(cluster, &m->cluster);
-  if (!json_value_c_string(node, &m->id) || !membership_valid_id(m->id.data)) {
-    buf_clear(&m->id);
-    buf_printf(&m->id, "%s", m->membership.members[0].id);
+  const char *end = read_in_folder(m->replay, "identity", &text) && text.len > 0 ? memchr(text.data, '\n', text.len) : NULL;
+  if (end == NULL || hello_read(slice_of(text.data, (size_t)(end - text.data)), &m->self) != 0 || !membership_valid_id(m->self.from)) {
+    m->self = (struct hello){0};
+    snprintf(m->self.from, sizeof m->self.from, "%s", m->membership.members[0].id);
   }
   buf_free(&text);
 }
@@ -203,8 +196,6 @@ static void member_close(struct member *m)
 {
   machine_close(&m->machine);
   membership_free(&m->membership);
-  buf_free(&m->id);
-  buf_free(&m->cluster);
   buf_free(&m->scripts);
 }
 
@@ -313,7 +304,7 @@ static bool fill_backup(void *arg, FILE *file)
     groups++;
   }
   buf_append_str(&line, "{\"backup\":1");
-  json_add_string(&line, "cluster", buf_slice(&m->cluster));
+  json_add_string(&line, "cluster", slice_of(m->self.cluster, strlen(m->self.cluster)));
   json_add_integer(&line, "groups", groups);
   if (m->scripts.len > 0) {
     json_add_string(&line, "scripts", buf_slice(&m->scripts));

@@ -68,6 +68,7 @@ function TestLog.test_the_last_member_begins_a_new_cluster()
     status = main_group(c.n1)
     return status.role == "leader" and status.compared == status.last
   end, 40, "a mark")
+  local cluster = c.n1:call({ type = "vortex.cluster.status" }).cluster
   local sum = c.n1:call({ type = "add", n = 100 }).sum
   lu.assertStrContains(log(2, "--backup", file, c.n1.data), "is in use by another process")
   for _, id in ipairs(c.ids) do
@@ -76,6 +77,7 @@ function TestLog.test_the_last_member_begins_a_new_cluster()
   local text = log(0, "--backup", file, c.n1.data)
   local first = text:match "group main: [^\n]* entries (%d+) to %d+ %(1 command%) may never have been acknowledged"
   lu.assertTrue(first ~= nil and tonumber(first) > status.last, text)
+  lu.assertStrContains(scratch.read(file):sub(1, 100), cluster)
   local new = restored(file)
   lu.assertEquals(new:call({ type = "add", n = 0 }).sum, sum)
   lu.assertEquals(new:call({ type = "length" }).n, 700001)
@@ -105,6 +107,19 @@ function TestLog.test_a_replay_names_the_first_other_result()
   suite.assert_words(log(1, "--replay", variant("{ apply", "{ migrate = function() error 'not so' end, apply"), data),
     "cannot take the state", "not so")
   lu.assertStrContains(log(2, "--replay", scratch.script "local = 1", data), ":1:")
+end
+
+function TestLog.test_each_entry_is_applied_by_its_own_script()
+  local member, file = lone(), scratch.folder() .. "/two_scripts"
+  local tenfold = variant("+ op.n", "+ 10 * op.n")
+  local status, text = members.command("cluster", "script", member:at(), tenfold)
+  lu.assertEquals(status, 0, text)
+  lu.assertEquals(member:call({ type = "add", n = 1 }).sum, 16)
+  member:kill()
+  lu.assertStrContains(log(0, "--replay", tenfold, member.data), "the same results for 1 command,")
+  log(0, "--backup", file, member.data)
+  local new = members.start({ script = tenfold, count = 1, options = { "--restore", file } }).n1
+  lu.assertEquals(new:call({ type = "add", n = 1 }).sum, 26)
 end
 
 function TestLog.test_wrong_command_lines()
