@@ -25,6 +25,7 @@ enum {
   QUIET_PAUSES = 32,        /* further pauses while there are too few entries to pay for a hash … */
   QUIET_MAX_S = 600,        /* … and their limit */
   URGENT_SHARE = 16,        /* fraction of the pause before an urgent mark */
+  RETRIES_MAX = 8,          /* of a mark at which a hash is missing: the child was busy, or the state has no encoding */
   PATIENCE_SHARE = 128,     /* fraction of the pause for which reports are awaited */
   NOTES_PER_MARK = 3,       /* notes within mark_every_ns, without news */
   PLAIN_MAX = 16,           /* heartbeats beyond mark_every_ns without a note: the sender's build has no marks */
@@ -163,22 +164,28 @@ static void begin_term(struct node_group *g, uint64_t now)
   m->from = status.last_index + 1;
   m->placed = 0;
   m->placed_ns = m->hashed_ns != 0 ? m->hashed_ns : now;
-  m->urgent = m->own.index == 0 || m->verdict.kind != VERDICT_EQUAL;
+  m->urgent = m->own.index == 0 || m->own.index > m->verdict.index || m->verdict.kind != VERDICT_EQUAL;
   marks_announce(g);
+}
+
+static bool is_urgent(const struct marks *m)
+{
+  return m->urgent || (m->incomplete && m->retries < RETRIES_MAX);
 }
 
 static uint64_t wait_ns(const struct node_group *g)
 {
   uint64_t pause = pause_ns(g);
   uint64_t quiet = pause < QUIET_MAX_S * NODE_S_NS / QUIET_PAUSES ? pause * QUIET_PAUSES : QUIET_MAX_S * NODE_S_NS;
-  bool paid = g->applied - g->marks.reached >= g->state_bytes / BYTES_PER_ENTRY;
-  return every_ns(g) + (g->marks.urgent ? pause / URGENT_SHARE : paid ? pause : pause + quiet);
+  bool paid = g->marks.wanted || g->applied - g->marks.reached >= g->state_bytes / BYTES_PER_ENTRY;
+  uint64_t jitter = g->marks.incomplete ? g->marks.random % (every_ns(g) + pause / URGENT_SHARE) : 0;
+  return every_ns(g) + jitter + (is_urgent(&g->marks) ? pause / URGENT_SHARE : paid ? pause : pause + quiet);
 }
 
 static bool is_due(const struct node_group *g, uint64_t now)
 {
   const struct marks *m = &g->marks;
-  bool needed = m->command > m->placed || (m->command > 0 && (m->wanted || m->urgent || m->incomplete));
+  bool needed = m->command > m->placed || (m->command > 0 && (m->wanted || is_urgent(m)));
   uint64_t last = m->placed_ns > m->hashed_ns ? m->placed_ns : m->hashed_ns;
   return needed && g->applied >= m->placed && !g->groups->making && !group_is_excluded(g) && now >= last + wait_ns(g);
 }
@@ -199,6 +206,8 @@ static void place(struct node_group *g, uint64_t now)
   if (group_step(g, &event, &(struct group_payload){.entries = &bytes, .count = 1}) == 0) {
     m->placed = m->from;
     m->placed_ns = now;
+    m->random = node_random(g->groups->node);
+    m->retries = m->incomplete ? m->retries + 1 : 0;
     m->settled = m->wanted = m->urgent = m->incomplete = false;
   }
 }

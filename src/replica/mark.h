@@ -54,7 +54,7 @@ struct marks {
   uint64_t hashed_ns; /* when the last hash was begun, or finished */
   uint64_t confirmed; /* last mark at which this state was a majority's */
   struct verdict verdict;
-  uint64_t since;  /* first mark with this verdict */
+  uint64_t since;  /* first mark with this kind of verdict */
   bool old_member; /* the leader has a member that sends no notes */
 
   /* as leader */
@@ -64,6 +64,8 @@ struct marks {
   uint64_t look_ns; /* next check whether a mark or a verdict is due */
   bool settled;     /* all members have reported, and no note has come since */
   bool incomplete;  /* a member could not hash its state at the last mark */
+  unsigned retries; /* consecutive marks after such a one */
+  uint64_t random;  /* delays a retry: two groups that need the child would meet again each time */
   bool wanted;      /* a mark is needed even without new commands */
   bool urgent;      /* … and early */
 };

@@ -569,7 +569,7 @@ static void turn_of(struct node_group *g)
   if (g->marks.digests != NULL && now >= g->marks.look_ns) {
     marks_turn(g, now);
   }
-  if (group_is_excluded(g)) {
+  if (gs->excluded_count > 0) {
     repair_turn(g, now);
   }
   proposals_turn(g, now);

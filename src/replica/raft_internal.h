@@ -302,6 +302,7 @@ struct groups {
   size_t lost_count;     /* groups that are not restored, including those that are not waited for */
   uint64_t lost_ns;      /* since when no leader could restore them */
   uint64_t waited_ns;    /* last time that a group was being waited for */
+  size_t excluded_count; /* groups from which this member is excluded */
   bool making;           /* a child process is encoding a snapshot */
   struct wal_op disk_op; /* current disk operation, for the error message */
   struct op *turn;

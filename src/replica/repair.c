@@ -73,6 +73,7 @@ static void exclude(struct node_group *g, uint64_t mark)
 {
   struct repair *r = &g->repair;
   struct buf text = {0};
+  g->groups->excluded_count += !group_is_excluded(g);
   r->phase = r->done ? REPAIR_GIVEN_UP : REPAIR_FETCHING;
   r->mark = mark;
   r->paused = !r->done;
@@ -112,6 +113,7 @@ void repair_allow(struct node_group *g)
 /* The record follows that of the snapshot in the log, so it is never durable without it. */
 static void readmit(struct node_group *g, const char *why)
 {
+  g->groups->excluded_count--;
   buf_free(&g->repair.data);
   g->repair = (struct repair){.done = true};
   record(g, 0);
@@ -124,6 +126,17 @@ void repair_end(struct node_group *g)
   readmit(g, "its state has been replaced");
 }
 
+static bool differs_in_any_group(const struct groups *gs, uint64_t id)
+{
+  bool differs = false;
+  for (size_t i = 0; i < gs->count; i++) {
+    const struct verdict *v = &gs->list[i]->marks.verdict;
+    differs |= v->kind == VERDICT_STATE && !v->split && raft_configuration_find(&v->members, id) != NULL;
+  }
+  return differs;
+}
+
+/* Sound groups are handed over, too, since a leader's tasks may need all groups. But only to a member that will keep them. */
 static void hand_over(struct node_group *g, uint64_t now)
 {
   struct raft_peer_status best = {0};
@@ -131,7 +144,8 @@ static void hand_over(struct node_group *g, uint64_t now)
     struct raft_peer_status p;
     raft_peer(g->raft, i, &p);
     const struct mark_peer *known = map_get(&g->marks.peers, p.id);
-    if ((p.suffrage & RAFT_VOTER) && p.recent && !p.lost && p.match > best.match && (known == NULL || !known->excluded)) {
+    bool fits = (known == NULL || !known->excluded) && (group_is_excluded(g) || !differs_in_any_group(g->groups, p.id));
+    if ((p.suffrage & RAFT_VOTER) && p.recent && !p.lost && p.match > best.match && fits) {
       best = p;
     }
   }
@@ -213,7 +227,7 @@ static void fetch(struct node_group *g, uint64_t now)
 
 void repair_turn(struct node_group *g, uint64_t now)
 {
-  if (group_is_leader(g) && raft_committed_configuration(g->raft)->count == 1 && group_is_member(g)) {
+  if (group_is_excluded(g) && group_is_leader(g) && raft_committed_configuration(g->raft)->count == 1 && group_is_member(g)) {
     readmit(g, "no other member is left");
   } else if (group_is_leader(g) && now >= g->repair.transfer_ns) {
     hand_over(g, now);

@@ -89,9 +89,9 @@ static void adopt(struct node_group *g, const struct verdict *v)
   if (news || v->index != m->verdict.index || v->hash != m->verdict.hash) {
     marks_announce(g);
   }
+  m->since = v->kind != m->verdict.kind ? v->index : m->since;
   m->verdict = *v;
   if (news) {
-    m->since = v->index;
     log_verdict(g);
   }
   if (v->hash == 0 || m->own.index != v->index || m->own.hash == 0) {
@@ -174,8 +174,8 @@ void verdict_reach(struct node_group *g, bool patient)
   /* A member was busy with another child. Without its hash, a known difference of states is not taken back. */
   bool lacks_hash = hashed < reports && v.kind != VERDICT_STATE;
   m->settled = complete;
-  m->incomplete = hashed > 0 && hashed < reports;
-  if (reports + excluded >= 2 && !(lacks_hash && m->verdict.kind == VERDICT_STATE)) {
+  m->incomplete = hashed < reports;
+  if ((hashed >= 2 || v.kind != VERDICT_EQUAL) && !(lacks_hash && m->verdict.kind == VERDICT_STATE)) {
     adopt(g, &v);
   }
 }
@@ -206,7 +206,7 @@ void verdict_read(struct node_group *g, struct slice note)
                                 : VERDICT_EQUAL,
       .split = slice_equal(split, SLICE("true")),
   };
-  if (at.len > 0 && hash.len > 0 && wire_read_number(at, &v.index) && wire_read_number(hash, &v.hash) &&
+  if (at.len > 0 && hash.len > 0 && wire_read_number(at, &v.index) && wire_read_number(hash, &v.hash) && v.index <= g->commit &&
       v.index >= g->marks.verdict.index && (members.len == 0 || wire_decode_configuration(members, &v.members, &g->groups->wire) == 0)) {
     adopt(g, &v);
   }

@@ -4,6 +4,7 @@ local lu = require "luaunit"
 local maelstrom = require "support.maelstrom"
 local members = require "support.members"
 local process = require "support.process"
+local scratch = require "support.scratch"
 local suite = require "support.suite"
 
 local TestDiffer = suite.case "TestReplicasDiffer"
@@ -36,7 +37,9 @@ end
 local function await_log(member, text)
   process.poll_until(function()
     return member.process.stderr_text:find(text, 1, true)
-  end, 40, text)
+  end, 40, function()
+    return text .. "\n" .. member.process:about()
+  end)
 end
 
 local function lead(c, id)
@@ -46,7 +49,7 @@ local function lead(c, id)
   end, 20, id .. " to lead")
 end
 
-function TestDiffer.test_a_leader_is_repaired_once_and_then_stays_out()
+function TestDiffer.test_a_leader_is_repaired_once_and_then_stays_out_until_the_script_changes()
   local c = members.start { source = SOURCE, http = true }
   c.n1:call { type = "bias", value = 100 }
   lead(c, "n1")
@@ -64,14 +67,17 @@ function TestDiffer.test_a_leader_is_repaired_once_and_then_stays_out()
   suite.assert_words(health, "raft main: the state of n1 differs", "entry " .. group(c.n1).difference.entry, ".lua, apply")
   lu.assertStrContains(select(2, get(c.n1, "/metrics")), 'vortex_raft_excluded{group="main"} 1')
   process.poll_until(function()
-    return group(c.n1).role == "follower" and group(c.n3).difference
+    local groups = c.n1:call({ type = "vortex.cluster.status" }).groups
+    return groups[1].role == "follower" and groups[2].role == "follower" and group(c.n3).difference
   end, 20, "the hand-over")
   await_log(c.n3, "n1 has another state than the majority")
   lu.assertEquals(c.n3:call({ type = "read" }).value, 2)
 
-  c.n1:kill()
-  c.n1:restart()
-  await_log(c.n1, "its state has been replaced")
+  local status, text = members.command("cluster", "script", c.n2:at(), scratch.script((SOURCE:gsub(" %+ bias", ""))))
+  lu.assertEquals(status, 0, text)
+  process.poll_until(function()
+    return not group(c.n1).difference and not group(c.n3).difference
+  end, 40, "the repair under the new script")
   lu.assertEquals(c.n1:call({ type = "read" }).value, 2)
 end
 

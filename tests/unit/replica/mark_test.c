@@ -1,5 +1,6 @@
 /* Marks, verdicts and repairs, in single situations and in a campaign with faults. VORTEX_TEST_SEEDS=N makes the campaign longer. */
 #include "raft_world.h"
+#include "replica/mark.h"
 
 #define MARK_MS 600
 
@@ -131,6 +132,50 @@ WORLD_TEST(a_large_state_is_hashed_rarely_unless_results_differ, marked(3))
   run_for(w, 3000);
   expect_log(w, "its state has been replaced");
   assert_true(slice_equal(buf_slice(&w->members[l].text), buf_slice(&w->members[(l + 1) % 3].text)));
+}
+
+WORLD_TEST(a_new_leader_soon_repeats_a_mark_without_a_verdict, marked(3))
+{
+  w->aside_ns = 500 * NODE_MS_NS;
+  unsigned l = begin(w);
+  for (unsigned i = 0; i < 3; i++) {
+    buf_printf(&w->members[i].text, "%*u", 2 << 20, i);
+  }
+  commit(w, l, "2");
+  while (w->forks < 6) {
+    assert_true(run_one(w, 20 * NODE_S_NS));
+  }
+  node_group_transfer(w->members[l].group, SLICE(""), NODE_S_NS, taken(w));
+  run_for(w, 5000);
+  expect_log(w, "n0, n1, n2 have different states");
+}
+
+WORLD_TEST(two_groups_that_need_the_child_at_once_are_both_compared, marked(3))
+{
+  w->aside_ns = 100 * NODE_MS_NS;
+  w->second_watch = raft_safety_new();
+  start_all(w);
+  run_for(w, 3000);
+  for (unsigned i = 0; i < 3; i++) {
+    w->members[i].memory = 8 << 20;
+    buf_printf(&w->members[i].text, "%u", i);
+    buf_printf(&w->members[i].second_text, "%u", i);
+  }
+  node_group_propose(w->members[0].second, SLICE("1"), NODE_S_NS, taken(w));
+  commit(w, 0, "1");
+  run_for(w, 10000);
+  assert_true(says(w, 0, "n0, n1, n2 have") && group_says(w->members[0].second, "n0, n1, n2 have"));
+}
+
+WORLD_TEST(a_state_without_an_encoding_is_not_called_compared_nor_tried_for_ever, marked(3))
+{
+  for (unsigned i = 0; i < 3; i++) {
+    w->members[i].snapshot_error = ERROR_CRASH;
+  }
+  unsigned l = begin(w);
+  run_for(w, 20000);
+  assert_true(says(w, l, "\"compared\":0}"));
+  assert_int_equal(w->members[l].snapshots, 9);
 }
 
 WORLD_TEST(one_child_serves_a_mark_and_a_snapshot, marked(3))
@@ -314,6 +359,54 @@ WORLD_TEST(a_member_without_marks_counts_for_no_side, marked(5))
   expect_all_equal(w, "12");
 }
 
+/* It decides the limit of snapshots. */
+WORLD_TEST(all_learn_of_a_member_without_marks, marked(3))
+{
+  unsigned l = begin(w), old = (l + 1) % 3;
+  for (int round = 0; round < 3; round++) {
+    kill_member(w, old);
+    w->members[old].without_marks = round == 1;
+    start_member(w, old);
+    run_for(w, 5000);
+    assert_int_equal(marks_have_old_member(w->members[l].group), round == 1);
+    assert_int_equal(marks_have_old_member(w->members[(l + 2) % 3].group), round == 1);
+  }
+}
+
+WORLD_TEST(malformed_notes_and_chunks_do_not_stop_a_repair, marked(3))
+{
+  static const char *const values[] = {"0",     "1",           "-1", "7",  "1e99",  "null",
+                                       "\"x\"", "\"\\u0400\"", "[]", "{}", "[1,2]", "{\"voters\":[1]}"};
+  static const char *const bodies[] = {
+      "'raft_fetch','mark':@,'least':@,'index':@,'offset':@",
+      "'raft_fetched','index':@,'size':@,'offset':@,'chunk':@",
+      "'raft_append','term':1,'session':0,'prev':[0,0],'commit':0,'round':0,'entries':[],'mark':{'from':1,'at':@,'hash':0,'state':@}",
+      "'raft_appended','term':1,'session':0,'incarnation':0,'round':0,'lost':false,'full':false,'rejected':true,'match':0,'hint':0,"
+      "'hint_term':0,'mark':[0,@,@,@,@,@]",
+  };
+  unsigned l = begin(w), f = exclude_follower(w, l);
+  struct buf line = {0};
+  for (unsigned i = 0; i < 4000; i++) {
+    unsigned to = i % 4 % 3 == 0 ? l : f;
+    buf_clear(&line);
+    buf_printf(&line, "{\"src\":\"n%u\",\"dest\":\"n%u\",\"body\":{\"group\":\"main\",\"type\":", l + f - to, to);
+    for (const char *c = bodies[i % 4]; *c != '\0'; c++) {
+      if (*c == '@') {
+        buf_append_str(&line, values[prng_below(&w->prng, sizeof values / sizeof *values)]);
+      } else {
+        buf_append_char(&line, *c == '\'' ? '"' : *c);
+      }
+    }
+    buf_append_str(&line, "}}");
+    post_line(w, to, buf_slice(&line), 0);
+    run_for(w, 1);
+  }
+  buf_free(&line);
+  w->drop = NULL;
+  run_for(w, 6000);
+  expect_all_equal(w, "12");
+}
+
 /* ---- the campaign ---- */
 
 static bool drop_some(struct world *w, const char *line)
@@ -424,6 +517,9 @@ static void run_seed(unsigned seed, unsigned *repaired, unsigned *unspoiled)
     node_group_propose(group_of(&w->members[i / 2], i % 2), SLICE("\"end\""), 5 * NODE_S_NS, taken(w));
   }
   run_for(w, 15000);
+  size_t settled = w->log.len;
+  run_for(w, 2000);
+  assert_false(holds(slice_of(w->log.data + settled, w->log.len - settled), "leads in term"));
   buf_printf(&w->log, "seed %u\n", seed);
   judge(w, 0, outcomes, unspoiled);
   judge(w, 1, outcomes, unspoiled);
