@@ -24,7 +24,8 @@
 enum {
   CHILD_NICE = 10,              /* the node's own work comes first */
   PIECE_BYTES = 2 << 20,        /* a huge page */
-  LARGE_HEAP_BYTES = 128 << 20, /* a smaller heap stays in small pages; also the most that one job collapses */
+  LARGE_HEAP_BYTES = 384 << 20, /* a smaller heap stays in small pages */
+  HEAP_JOB_NS = 220 * 1000 * 1000,
   HEAP_EVERY_MS = 250,
   PATIENCE_S = 30, /* time limit of a child; each MiB that it may produce adds a second */
 };
@@ -49,7 +50,6 @@ struct child_process {
   pid_t child; /* 0 = none. Reaped only on the loop, so until then its process id is valid for kill() */
   struct malloc_heap heap;
   uintptr_t end_at_fork;
-  bool huge; /* the system has transparent huge pages */
   int from;
   int error;
   struct buf made;
@@ -133,32 +133,30 @@ static uintptr_t heap_end(void)
 #endif
 }
 
-/* A piece at a time, since no memory can be mapped during madvise(). */
-static void advise(uintptr_t from, uintptr_t to, bool collapses)
-{
-  for (; from < to; from += PIECE_BYTES) {
-#ifdef MADV_POPULATE_WRITE
-    if (collapses) {
-      (void)madvise((void *)from, PIECE_BYTES, MADV_COLLAPSE);
-    }
-    (void)madvise((void *)from, PIECE_BYTES, MADV_POPULATE_WRITE);
-#endif
-  }
-  (void)collapses;
-}
-
+/* A collapse locks the address space, and page faults of the loop wait for it. So it takes a third of the time at most. */
 static void collapse_growth(struct worker_job *job)
 {
   struct malloc_heap *h = (struct malloc_heap *)job;
-  advise(h->collapsed, h->end, true);
-  h->collapsed = h->end;
+  uint64_t stop = uv_hrtime() + HEAP_JOB_NS;
+  for (uint64_t now = uv_hrtime(); h->collapsed < h->end && now < stop; now = uv_hrtime()) {
+#ifdef MADV_COLLAPSE
+    (void)madvise((void *)h->collapsed, PIECE_BYTES, MADV_COLLAPSE);
+#endif
+    h->collapsed += PIECE_BYTES;
+    usleep((useconds_t)((uv_hrtime() - now) * 2 / 1000));
+  }
 }
 
 /* Makes the heap writable again. After the fork, the first write to each page is a page fault, even once the child has ended; Lua's
- * collector writes to all of them in one go, and would block the loop. Huge pages that were written meanwhile have been split. */
+ * collector writes to all of them in one go, and would block the loop. A piece at a time, since no memory can be mapped during
+ * madvise(). */
 static void make_writable(const struct child_process *a)
 {
-  advise(a->heap.begin, a->end_at_fork, a->huge && a->end_at_fork >= a->heap.begin + LARGE_HEAP_BYTES);
+  for (uintptr_t at = a->heap.begin; at < a->end_at_fork; at += PIECE_BYTES) {
+#ifdef MADV_POPULATE_WRITE
+    (void)madvise((void *)at, PIECE_BYTES, MADV_POPULATE_WRITE);
+#endif
+  }
 }
 
 static void run(struct worker_job *job)
@@ -197,6 +195,7 @@ static void done(struct worker_job *job)
   struct buf made = a->made;
   a->made = (struct buf){0};
   reap(a);
+  a->heap.collapsed = a->heap.begin; /* huge pages that were written meanwhile have been split */
   a->report(a->arg, a->error, &made);
   buf_free(&made);
 }
@@ -263,7 +262,8 @@ static void watch_heap(uv_timer_t *timer)
   uintptr_t end = heap_end();
   if (!h->busy && children == 0 && end >= h->begin + LARGE_HEAP_BYTES && end != h->collapsed) {
     h->busy = true;
-    h->end = end < h->collapsed + LARGE_HEAP_BYTES ? end : h->collapsed + LARGE_HEAP_BYTES;
+    h->end = end;
+    h->collapsed = h->collapsed < end ? h->collapsed : end;
     h->job = (struct worker_job){.run = collapse_growth, .done = collapsed};
     worker_thread_submit(&a->worker, &h->job);
   }
@@ -291,11 +291,11 @@ static void find_heap(struct child_process *a, uv_loop_t *loop)
   bool found = find_line("/proc/self/maps", "[heap]", line, sizeof line);
   a->heap.begin = found ? (uintptr_t)strtoull(line, NULL, 16) / PIECE_BYTES * PIECE_BYTES + PIECE_BYTES : heap_end();
   a->heap.collapsed = a->heap.begin;
-  a->huge = found && find_line("/sys/kernel/mm/transparent_hugepage/enabled", " never", line, sizeof line); /* not "[never]" */
+  bool huge = found && find_line("/sys/kernel/mm/transparent_hugepage/enabled", " never", line, sizeof line); /* not "[never]" */
   uv_timer_init(loop, &a->heap.timer);
   uv_unref((uv_handle_t *)&a->heap.timer);
   a->heap.timer.data = a;
-  if (a->huge) {
+  if (huge) {
     uv_timer_start(&a->heap.timer, watch_heap, HEAP_EVERY_MS, HEAP_EVERY_MS);
   }
 }
