@@ -48,11 +48,12 @@ struct arena {
   char *open;  /* end of the accessible part */
   size_t used; /* bytes of all objects, rounded up to their classes */
   void *free_lists[CLASSES];
-  struct hole *holes; /* created by arena_trim, sorted by address; their memory is in no free list */
-  struct map threads; /* address of an object -> the lua_State in it */
+  struct hole *holes;  /* created by arena_trim, sorted by address; their memory is in no free list */
+  struct map *threads; /* address of an object -> the lua_State in it */
 };
 
 static struct arena *arenas[FIXED_MAX + 1]; /* NULL until first opened */
+static struct map threads[FIXED_MAX + 1];   /* outside of the arenas, where LeakSanitizer does not look */
 
 /* ---- Lua threads: Lua has no list of them, but tells its allocator the type of each new object ---- */
 
@@ -68,20 +69,20 @@ static void set_threads_change(bool begins)
 
 static void add_thread(struct arena *a, char *object, size_t size)
 {
-  if (a->threads.len > 0) {
+  if (a->threads->len > 0) {
     thread_bytes = size;
   }
   memset(object, 0, size); /* a hook may be set before Lua has filled it */
   set_threads_change(true);
-  map_put(&a->threads, (uintptr_t)object, object + LUA_EXTRASPACE); /* see lua_getextraspace */
+  map_put(a->threads, (uintptr_t)object, object + LUA_EXTRASPACE); /* see lua_getextraspace */
   set_threads_change(false);
 }
 
 static void remove_thread(struct arena *a, const void *object)
 {
-  if (map_get(&a->threads, (uintptr_t)object) != NULL) {
+  if (map_get(a->threads, (uintptr_t)object) != NULL) {
     set_threads_change(true);
-    map_remove(&a->threads, (uintptr_t)object);
+    map_remove(a->threads, (uintptr_t)object);
     set_threads_change(false);
   }
 }
@@ -91,9 +92,9 @@ size_t arena_each_thread(void (*fn)(lua_State *L))
   size_t count = 0;
   for (size_t number = 0; number <= FIXED_MAX && !threads_change; number++) {
     const struct arena *a = arenas[number];
-    for (size_t i = 0; a != NULL && a->used > 0 && i < a->threads.cap; i++) {
-      if (a->threads.slots[i].value != NULL) {
-        fn(a->threads.slots[i].value);
+    for (size_t i = 0; a != NULL && a->used > 0 && i < a->threads->cap; i++) {
+      if (a->threads->slots[i].value != NULL) {
+        fn(a->threads->slots[i].value);
         count++;
       }
     }
@@ -154,6 +155,7 @@ struct arena *arena_open(unsigned number)
       abort();
     }
     a->open = (char *)a + STEP_BYTES;
+    a->threads = &threads[number];
     clear(a);
     HIDE(a->fresh, (size_t)(a->open - a->fresh));
     arenas[number] = a;
@@ -165,7 +167,7 @@ struct arena *arena_open(unsigned number)
 void arena_reset(struct arena *a)
 {
   set_threads_change(true);
-  map_free(&a->threads);
+  map_free(a->threads);
   set_threads_change(false);
   char *hot = (char *)a + HOT_BYTES;
   if (a->open > hot) {
