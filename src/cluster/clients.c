@@ -300,6 +300,9 @@ static void client_drained(void *self)
 {
   const struct client *client = self;
   if (client->is_discarding) {
+    if (client->stream.tls != NULL) {
+      tls_link_end_sending(client->stream.tls);
+    }
     shutdown(client->stream.fd, SHUT_WR);
   }
 }

@@ -87,6 +87,7 @@ struct tls_link {
   bool send_wants_read;
   bool broken;
   bool was_open;
+  bool has_ended; /* its sending side */
   bool is_refused;
   char why[512];
 };
@@ -311,16 +312,22 @@ bool tls_link_has_certificate(const struct tls_link *l)
   return cert != NULL && l->tls->SSL_get_verify_result(l->ssl) == X509_V_OK;
 }
 
+void tls_link_end_sending(struct tls_link *l)
+{
+  if (!l->broken && !l->has_ended && l->tls->SSL_is_init_finished(l->ssl)) {
+    l->tls->ERR_clear_error();
+    l->tls->SSL_shutdown(l->ssl);
+  }
+  l->has_ended = true;
+}
+
 void tls_link_free(struct tls_link *l)
 {
   if (l == NULL) {
     return;
   }
   if (l->ssl != NULL) {
-    if (!l->broken && l->tls->SSL_is_init_finished(l->ssl)) {
-      l->tls->ERR_clear_error();
-      l->tls->SSL_shutdown(l->ssl);
-    }
+    tls_link_end_sending(l);
     l->tls->SSL_free(l->ssl);
   }
   free(l);

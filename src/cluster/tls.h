@@ -46,7 +46,10 @@ struct tls_link *tls_link_new(struct tls *t, int fd, bool dialled);
 void tls_link_allow_anonymous(struct tls_link *l);
 bool tls_link_has_certificate(const struct tls_link *l);
 
-/* Sends close_notify if that does not block, and frees the connection. `l` may be NULL. */
+/* Sends close_notify, once, if that does not block. */
+void tls_link_end_sending(struct tls_link *l);
+
+/* The same, and frees the connection. `l` may be NULL. */
 void tls_link_free(struct tls_link *l);
 
 /* As recv() and send(). -1 with errno: EAGAIN = it would block; EPROTO = tls_link_why() has the reason. */
