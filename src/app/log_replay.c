@@ -243,7 +243,7 @@ static bool remove_members(struct machine *m, struct buf *state)
   lua_pushlstring(L, state->data, state->len);
   bool good = lua_pcall(L, 1, 2, 0) == LUA_OK;
   if (good && lua_toboolean(L, -2)) {
-    lab_print(stderr, "WARNING: the script was being changed; `vortex-lua cluster status` of the new cluster shows how that ends");
+    lab_print(stderr, "WARNING: the script was being changed: see `vortex-lua cluster status` after the restore");
   }
   size_t len;
   const char *text = lua_tolstring(L, -1, &len);

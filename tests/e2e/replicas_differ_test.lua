@@ -42,6 +42,14 @@ local function await_log(member, text)
   end)
 end
 
+-- An election in any group makes it say something else for a moment.
+local function await_health(member, code, text)
+  return process.poll_until(function()
+    local found, body = get(member, "/health")
+    return found == code and body:find(text, 1, true) and body
+  end, 20, ("/health to say %d, %s"):format(code, text))
+end
+
 local function lead(c, id)
   process.poll_until(function()
     members.command("cluster", "transfer", c[id]:at(), id)
@@ -62,9 +70,8 @@ function TestDiffer.test_a_leader_is_repaired_once_and_then_stays_out_until_the_
   await_log(c.n1, "again, after a repair")
   lu.assertEquals(c.n1:connect():call({ type = "read" }).code, 11)
   lu.assertEquals(c.n1:connect():call({ type = "write", value = 3 }).code, 11)
-  local code, health = get(c.n1, "/health")
-  lu.assertEquals(code, 503)
-  suite.assert_words(health, "raft main: the state of n1 differs", "entry " .. group(c.n1).difference.entry, ".lua, apply")
+  local health = await_health(c.n1, 503, "raft main: the state of n1 differs")
+  suite.assert_words(health, "entry " .. group(c.n1).difference.entry, ".lua, apply")
   lu.assertStrContains(select(2, get(c.n1, "/metrics")), 'vortex_raft_excluded{group="main"} 1')
   process.poll_until(function()
     local groups = c.n1:call({ type = "vortex.cluster.status" }).groups
@@ -92,9 +99,7 @@ function TestDiffer.test_without_a_majority_all_go_on_and_say_so()
     await_log(c[id], "n1, n2, n3 have different states")
     local entry = group(c[id]).difference.entry
     local text = ("raft main: replicas differ at entry %d: n1, n2, n3"):format(entry)
-    local code, health = get(c[id], "/health")
-    lu.assertEquals(code, 200)
-    lu.assertStrContains(health, text)
+    await_health(c[id], 200, text)
     lu.assertStrContains(select(2, members.command("cluster", "status", c[id]:at())), text)
     lu.assertStrContains(select(2, get(c[id], "/metrics")), 'vortex_raft_differs_at_index{group="main",member="n2"} ' .. entry)
     lu.assertEquals(c[id]:call({ type = "read" }).value, i)

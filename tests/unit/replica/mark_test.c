@@ -381,8 +381,8 @@ WORLD_TEST(malformed_notes_and_chunks_do_not_stop_a_repair, marked(3))
       "'raft_fetch','mark':@,'least':@,'index':@,'offset':@",
       "'raft_fetched','index':@,'size':@,'offset':@,'chunk':@",
       "'raft_append','term':1,'session':0,'prev':[0,0],'commit':0,'round':0,'entries':[],'mark':{'from':1,'at':@,'hash':0,'state':@}",
-      "'raft_appended','term':1,'session':0,'incarnation':0,'round':0,'lost':false,'full':false,'rejected':true,'match':0,'hint':0,"
-      "'hint_term':0,'mark':[0,@,@,@,@,@]",
+      ("'raft_appended','term':1,'session':0,'incarnation':0,'round':0,'lost':false,'full':false,'rejected':true,'match':0,'hint':0,"
+       "'hint_term':0,'mark':[0,@,@,@,@,@]"),
   };
   unsigned l = begin(w), f = exclude_follower(w, l);
   struct buf line = {0};
