@@ -136,10 +136,14 @@ function TestCommand.test_members_that_were_down_or_join_later()
   change(c.n2, counter(100))
   add(c.n1)
   c.script = scratch.script "error 'never run'"
-  local n4 = members.join(c, "n4") -- gets the whole log
-  lu.assertEquals(n4:call({ type = "read" }).points, 114)
+  members.join(c, "n4") -- gets the whole log
   for _, id in ipairs { "n1", "n2", "n4" } do
+    lu.assertEquals(c[id]:call({ type = "read" }).points, 114)
     expect(0, "cluster", "snapshot", c[id]:at())
+  end
+  for _, id in ipairs { "n1", "n2", "n4" } do -- their queues for n3 may still have the entries
+    c[id]:kill()
+    c[id]:restart()
   end
   c.n3:restart():expect_stderr "raft main: installed a snapshot"
   assert_points(c, 114, 100)
