@@ -21,6 +21,7 @@
 #define TICK_US           25000 /* of processor time */
 #define TICKS_LONG        2     /* without progress: a long turn. This time stands for the first half of LAB_TURN_INSTRUCTIONS. */
 #define TICKS_ENDLESS     400   /* ten seconds: LAB_TURN_INSTRUCTIONS take much less, so a counted turn would have ended */
+#define TICKS_CREDIT      40    /* see `credit` */
 #define REST_INSTRUCTIONS (LAB_TURN_INSTRUCTIONS / 2)
 #define HOOK_EVERY        100 /* instructions */
 
@@ -29,6 +30,7 @@ static uint64_t (*volatile watched)(void); /* progress counter; NULL = no run */
 static volatile uint64_t seen;             /* its last value */
 static volatile long still;                /* ticks since it changed */
 static volatile long granted;              /* ticks that the long turn may take */
+static volatile long credit;               /* ticks with progress less those of children; below 0, counting the whole run is cheaper */
 static volatile bool run_counts;
 
 static void start_ticks(void (*on_tick)(int))
@@ -108,6 +110,9 @@ static long ticks_of(struct timeval t)
 /* Returns in the child at once, and in the run if the turn may go on. */
 static void count_in_child(void)
 {
+  if (credit < 0) {
+    _exit(LAB_EXIT_STUCK);
+  }
   pid_t child = _Fork(); /* unlike fork, allowed in a signal handler */
   if (child == 0) {
     become_child();
@@ -121,8 +126,10 @@ static void count_in_child(void)
   if (status != 0) {
     _exit(WIFEXITED(status) && WEXITSTATUS(status) == LAB_EXIT_ENDLESS ? LAB_EXIT_ENDLESS : LAB_EXIT_STUCK);
   }
+  long ticks = ticks_of(used.ru_utime) + ticks_of(used.ru_stime);
+  credit -= ticks;
   /* A turn that takes much longer than in the child has gone another way: it was reading a file that the child had closed. */
-  granted = TICKS_LONG + 3 * (ticks_of(used.ru_utime) + ticks_of(used.ru_stime));
+  granted = TICKS_LONG + 3 * ticks;
 }
 
 static void on_tick(int signal)
@@ -132,6 +139,7 @@ static void on_tick(int signal)
   uint64_t now = progress_now();
   still = now == 0 || now != seen ? 0 : still + 1;
   seen = now;
+  credit += still == 0;
   if (run_counts) {
     if (still >= TICKS_ENDLESS) {
       _exit(LAB_EXIT_ENDLESS);
@@ -147,6 +155,7 @@ static void on_tick(int signal)
 void turn_watch_begin(uint64_t (*progress)(void), bool exact)
 {
   seen = 0;
+  credit = TICKS_CREDIT;
   run_counts = exact;
   watched = progress;
   start_ticks(on_tick);
