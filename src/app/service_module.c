@@ -4,7 +4,6 @@
 #include "base/error.h"
 #include "cluster/backup_store.h"
 #include "cluster/cluster.h"
-#include "script/script.h"
 
 /* Lua: measure() -> json (cluster/cluster.h) */
 static int l_measure(lua_State *L)
@@ -38,13 +37,7 @@ static int l_backup_begin(lua_State *L)
   return 1;
 }
 
-/* As for the child of a snapshot: each page that the collector writes to would be copied. */
-static void hold_collector(lua_State *L, bool holds)
-{
-  struct node_behavior behavior = script_behavior(script_of(L));
-  behavior.child_running(behavior.self, holds);
-}
-
+/* Runs in the child. The member's own collector is left alone: after a stop, Lua begins a new cycle at once. */
 static int encode(void *arg, struct buf *out)
 {
   lua_State *L = arg;
@@ -60,7 +53,6 @@ static int l_backup_add(lua_State *L)
 {
   luaL_checktype(L, 2, LUA_TFUNCTION);
   lua_pushboolean(L, !backup_of(L)->is_encoding && backup_store_add(backup_of(L), check_text(L, 1), encode, L));
-  hold_collector(L, backup_of(L)->is_encoding);
   return 1;
 }
 
@@ -68,9 +60,6 @@ static int l_backup_add(lua_State *L)
 static int l_backup_is_encoding(lua_State *L)
 {
   const struct backup_store *b = backup_of(L);
-  if (!b->is_encoding) {
-    hold_collector(L, false);
-  }
   if (b->failure.len > 0) {
     lua_pushlstring(L, b->failure.data, b->failure.len);
     return lua_error(L);
