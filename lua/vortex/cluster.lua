@@ -149,8 +149,8 @@ group = raft.new {
   init = function()
     return { version = 0, members = {}, leaving = {}, services = services.new() }
   end,
-  apply = function(state, command)
-    return apply[command.kind](state, command)
+  apply = function(state, command, index)
+    return apply[command.kind](state, command, index)
   end,
   snapshot = function(state)
     return state

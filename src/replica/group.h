@@ -42,6 +42,7 @@ struct node_group_config {
   uint64_t snapshot_bytes;      /* the log growth that triggers a snapshot, at least the size of the last one. 0 = 4 MiB */
   uint64_t tail_entries;        /* entries kept before a snapshot. 0 = 1,024 */
   uint64_t snapshot_max_bytes;  /* 0 = NODE_SNAPSHOT_MAX_BYTES; at most that */
+  bool may_be_old;              /* it may have run here before, and been closed while a damaged log was replaced */
   void *tag;                    /* passed to the behavior */
 };
 

@@ -109,6 +109,7 @@ int bootstrap_settle(struct node_group *g)
     error = check(g);
   }
   if (error == 0) {
+    rejoin_late(g);
     keep(g, number);
   }
   return error;

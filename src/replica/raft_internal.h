@@ -409,6 +409,7 @@ void storage_tell_capacity(struct node_group *g); /* reports the disk space to i
 void rejoin_look(struct groups *gs);                     /* checks whether the recovered log still waits for other members */
 void rejoin_begin(struct groups *gs);                    /* marks everything as lost in a new log that replaces a damaged one */
 bool rejoin_has(const struct wal *w, struct slice name); /* whether the log marks a group as lost */
+void rejoin_late(struct node_group *g);                  /* a group starts for the first time in this log */
 void rejoin_settle(struct groups *gs);                   /* ends the rejoin once all groups are restored */
 void rejoin_warn(struct groups *gs, uint64_t id);        /* logs that another member has lost its log */
 

@@ -61,6 +61,14 @@ void rejoin_begin(struct groups *gs)
       "a new log takes the place of the damaged one: this node gets everything from the other members. Until then it votes for nobody");
 }
 
+/* The repair has covered only the groups that were open. In another one, this node may have voted before the damage. */
+void rejoin_late(struct node_group *g)
+{
+  if (g->config.may_be_old && storage_find_group(g->groups->wal, SLICE(LOST_NAME)) != 0) {
+    note(g->groups, LOST, buf_slice(&g->name));
+  }
+}
+
 void rejoin_warn(struct groups *gs, uint64_t id)
 {
   struct known *known = map_get(&gs->names, id);

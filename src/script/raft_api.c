@@ -407,10 +407,10 @@ static bool take_over(struct raft_api_group *g)
 }
 
 /* Declares the group to the node. The options are at 1. */
-static void declare(lua_State *L, struct raft_api_group *g)
+static void declare(lua_State *L, struct raft_api_group *g, bool may_be_old)
 {
   int error;
-  struct node_group_config config = {.name = slice_of(g->name, strlen(g->name)), .tag = g};
+  struct node_group_config config = {.name = slice_of(g->name, strlen(g->name)), .may_be_old = may_be_old, .tag = g};
   config.election_timeout_ns = script_seconds_ns(number_field(L, "election_timeout"));
   config.heartbeat_ns = script_seconds_ns(number_field(L, "heartbeat"));
   config.snapshot_bytes = (uint64_t)number_field(L, "snapshot_bytes");
@@ -435,7 +435,7 @@ int raft_api_open(lua_State *L)
 {
   struct raft_api_group *g = raft_api_check(L, 2);
   if (g->group == NULL && !take_over(g)) {
-    declare(L, g);
+    declare(L, g, !lua_toboolean(L, 3));
   }
   return 0;
 }
@@ -475,7 +475,7 @@ int raft_api_declare(lua_State *L)
   lua_setmetatable(L, -2);
   fsm_open(s);
   if (s->node != NULL && !take_over(g) && v->stage != VERSION_LOADED) {
-    declare(L, g);
+    declare(L, g, false);
   }
   return 1;
 }

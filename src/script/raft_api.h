@@ -31,7 +31,7 @@ struct raft_api_group {
 
 struct raft_api_group *raft_api_check(lua_State *L, int index);
 struct raft_api_group *raft_api_find(const struct script *s, const char *name); /* the opener; NULL = none */
-int raft_api_open(lua_State *L); /* Lua: open_group(options, group): for a group that was declared while its version was only loaded */
+int raft_api_open(lua_State *L);           /* Lua: open_group(options, group, is_new): for the groups of a version that is only loaded */
 int raft_api_propose_switch(lua_State *L); /* Lua: switch(group, command, {timeout =}): proposes with SCRIPT_SWITCH */
 
 /* Lua: assign(name, machine | nil, is_prepared, head, state | nil): sets these fields of an opener, and the machine's state. */

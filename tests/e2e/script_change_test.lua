@@ -205,6 +205,29 @@ function TestCommand.test_all_groups_switch_or_none()
   lu.assertEquals(c.n1:call({ type = "other" }).v, 2)
 end
 
+function TestCommand.test_groups_that_are_opened_after_a_damaged_log()
+  local c = start { source = counter(1) }
+  change(c.n1, counter(2, "", OTHER_GROUP:format ""))
+  c.n1:call { type = "other", v = 1 }
+  change(c.n1, counter(3))
+  local function damage(m)
+    await_step(m, 3)
+    m:kill()
+    for name in uv.fs_scandir_next, assert(uv.fs_scandir(m.data)) do
+      if name:find "^%d" then
+        write(m.data .. "/" .. name, ("x"):rep(16384))
+      end
+    end
+    m:restart():expect_stderr "is whole again"
+  end
+  damage(c.n2)
+  damage(c.n3)
+  change(c.n1, counter(4, "", "vortex.raft { name = 'new', apply = print }"))
+  c.n1:kill() -- it alone has the data of the group that was not in use: the others must not begin it anew
+  c.n2:call { type = "vortex.cluster.health" }
+  refused(c.n2, counter(5, "", OTHER_GROUP:format ""), "raft other")
+end
+
 function TestCommand.test_modules_travel_and_globals_are_fresh()
   local function script(step)
     local folder = new_folder()

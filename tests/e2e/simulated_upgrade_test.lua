@@ -65,7 +65,8 @@ end
 
 function TestUpgrade.test_many_changes_of_several_groups_under_all_faults()
   local restless = maelstrom.root .. "/tests/campaigns/upgrade/restless_kv.lua"
-  local text = campaign("many changes", 16, 0, restless, restless, "-w", "lin-kv", "--node-count", "5", "--nemesis", ALL_FAULTS)
+  local text = campaign("many changes", 16, 0, restless, restless, "-w", "lin-kv", "--node-count", "5", "--nemesis", ALL_FAULTS,
+    "--nemesis-interval", "3") -- with long faults of all kinds, a run may have no successful read
   if not SANITIZED then
     lu.assertNotStrContains(text, "the fifth change")
     lu.assertNotStrContains(text, "a change was aborted")

@@ -28,7 +28,8 @@ local M = {}
 ---@field count integer changes that have begun
 ---@field active? vortex.Bundle nil = the first script
 ---@field previous? vortex.Bundle likewise
----@field change? { script: vortex.Bundle, from: string, decided: boolean? }
+---@field change? { script: vortex.Bundle, from: string, index: integer, decided: boolean? }
+---@field groups? table<string, true> the groups of all scripts so far
 ---@field refusal? { number: integer, text: string, is_final: boolean } the last one. Not final: the same script may pass later
 M.scripts = { count = 0 }
 
@@ -80,8 +81,16 @@ local function tell_groups(version, entry)
   return text, is_final
 end
 
-local function propose(step, number, text, is_final)
-  return group:try_propose { kind = "script", step = step, number = number, text = text, is_final = is_final }
+local function add_names(names, version)
+  for _, declared in ipairs(version and version.groups or {}) do
+    names[declared.name] = true
+  end
+  return names
+end
+
+local function propose(step, number, text, is_final, version)
+  local groups = add_names(add_names({}, versions.serving), version)
+  return group:try_propose { kind = "script", step = step, number = number, text = text, is_final = is_final, groups = groups }
 end
 
 -- A member whose state differs from the others' cannot propose to that group.
@@ -105,7 +114,7 @@ local function lead(change)
     if version then
       why, is_final = tell_groups(version, { kind = "prepare", script = change.script, from = change.from })
     end
-    propose(why and "refuse" or "decide", number, why and core.escape(why, "\n"), is_final)
+    propose(why and "refuse" or "decide", number, why and core.escape(why, "\n"), is_final, version)
   end
   if change.decided and version and not tell_groups(version, { kind = "commit", number = number }) then
     propose("finish", number)
@@ -162,8 +171,15 @@ end
 
 local seen, seen_at = 0, 0 -- the newest change under way, and when this member learnt of it
 
+-- A member whose log was ever damaged may have forgotten votes in a group that it opens later, so it waits for the others there. In a new
+-- group it must not, or two such members could never begin one. A group is surely new if its change begins behind this entry.
+local whole_at
+
 --- Does what the replicated state asks of this member. After a restart that state is old for a while: no step leads back.
 function M.check()
+  if not whole_at and not group:status().lost then
+    whole_at = group:status().last
+  end
   if M.active_number() > versions.serving.number then
     activate(M.scripts.active)
   end
@@ -171,7 +187,8 @@ function M.check()
   change = change and change.script.number > versions.serving.number and change
   if change and change.script.number > seen then
     seen, seen_at = change.script.number, core.now()
-    versions.open_groups(versions.get(change.script) or { groups = {} })
+    local earlier = whole_at and change.index > whole_at and (M.scripts.groups or {})
+    versions.open_groups(versions.get(change.script) or { groups = {} }, earlier)
   end
   native.hold_requests(M.is_expected or (change and core.now() - seen_at < HOLD))
   if change and group:is_leader() then
@@ -213,7 +230,7 @@ function steps.finish(scripts, change)
   scripts.change, scripts.active, scripts.previous = nil, change.script, scripts.active
 end
 
-local function begin(scripts, command)
+local function begin(scripts, command, index)
   local change, active = scripts.change, scripts.active
   if active and active.id == command.script.id and not change then
     return { number = active.number }
@@ -222,7 +239,7 @@ local function begin(scripts, command)
   elseif not change then
     scripts.count = scripts.count + 1
     command.script.number = scripts.count
-    scripts.change = { script = command.script, from = command.from }
+    scripts.change = { script = command.script, from = command.from, index = index }
   end
   return { number = scripts.count }
 end
@@ -237,13 +254,16 @@ function M.restore(state)
 end
 
 --- Applies a command of the kind "script".
-function M.apply(state, command)
-  state.scripts = state.scripts or { count = 0 }
+function M.apply(state, command, index)
+  state.scripts = state.scripts or { count = 0, groups = {} }
   M.restore(state)
   local change = state.scripts.change
   if command.step == "begin" then
-    return begin(state.scripts, command)
+    return begin(state.scripts, command, index)
   elseif change and change.script.number == command.number then
+    for name in pairs(command.groups) do -- order-free: a set
+      state.scripts.groups[name] = true
+    end
     steps[command.step](state.scripts, change, command)
   end
 end

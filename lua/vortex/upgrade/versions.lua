@@ -86,9 +86,10 @@ function M.get(script)
 end
 
 --- Opens those of a version's groups that are new to this node.
-function M.open_groups(version)
+---@param earlier? table<string, true> the only groups in which this member can have voted before; nil = not known
+function M.open_groups(version, earlier)
   for _, declared in ipairs(version.groups) do
-    native.open_group(declared.options, declared.group)
+    native.open_group(declared.options, declared.group, earlier and not earlier[declared.name])
   end
 end
 
