@@ -6,6 +6,7 @@
 #define DEFAULT_PAUSE    200
 #define TINY_HEAP_PAUSE  600
 #define TINY_HEAP_KB     1024
+#define YOUNG_PERCENT    40         /* config.generational: growth between two minor collections */
 #define TUNE_EVERY_CALLS 1024       /* calls from the node between two adaptations of the pause */
 #define HELD_FACTOR      2          /* growth allowed while the collector is stopped: twice the heap … */
 #define HELD_KB          (64 << 10) /* … or 64 MiB, if that is more */
@@ -14,6 +15,9 @@ void collector_open(struct script *s)
 {
   s->gc_pause = DEFAULT_PAUSE;
   lua_gc(s->L, LUA_GCSETPAUSE, DEFAULT_PAUSE);
+  if (s->config.generational) {
+    lua_gc(s->L, LUA_GCGEN, YOUNG_PERCENT, 0);
+  }
 }
 
 /* A heap may double between two collections. Below 1 MiB it may grow to six times its size, which costs little memory and saves
@@ -21,7 +25,9 @@ void collector_open(struct script *s)
 void collector_tune(struct script *s)
 {
   int kb = lua_gc(s->L, LUA_GCCOUNT);
-  int pause = kb < TINY_HEAP_KB ? TINY_HEAP_PAUSE : DEFAULT_PAUSE;
+  /* Lua 5.4.4 also pauses after a major collection; after a long pause the next one would be major again. */
+  int tiny_pause = s->config.generational ? 100 + YOUNG_PERCENT : TINY_HEAP_PAUSE;
+  int pause = kb < TINY_HEAP_KB ? tiny_pause : DEFAULT_PAUSE;
   int before = lua_gc(s->L, LUA_GCSETPAUSE, pause);
   if (before != s->gc_pause) { /* the script has set its own pause */
     lua_gc(s->L, LUA_GCSETPAUSE, before);
