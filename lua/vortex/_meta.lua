@@ -138,6 +138,8 @@ function Raft:is_leader() end
 ---@field log_full boolean
 ---@field lost boolean the log was damaged here, and has not come back in full from the others
 ---@field digest any equal on all members that have applied as much
+---@field compared integer the last entry at which the replicas of a real cluster were compared; 0 = none
+---@field difference? { entry: integer, of: "state"|"results", members: string[], majority: boolean, excluded: boolean, text: string }
 
 --- An error object. `tostring(err)` is "name (code): text".
 ---@class vortex.Error
