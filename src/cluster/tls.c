@@ -537,7 +537,8 @@ enum tls_host tls_link_check_host(struct tls_link *l, const char *host, const ch
 /* Whether the others could accept the certificate. If not, this member would be out at the next break of a connection. */
 static bool is_usable(const struct tls *t, const char *path, const char *id, struct buf *why)
 {
-  const X509 *cert = t->SSL_CTX_get0_certificate(t->context);
+  X509 *cert = t->SSL_CTX_get0_certificate(t->context);
+  uint32_t both_ends = XKU_SSL_SERVER | XKU_SSL_CLIENT;
   struct timespec now;
   clock_gettime(CLOCK_REALTIME, &now);
   if (!has_dns_name(t, cert, id) && !has_common_name(t, cert, id)) {
@@ -546,6 +547,16 @@ static bool is_usable(const struct tls *t, const char *path, const char *id, str
   }
   if (now.tv_sec < seconds_of(t, t->X509_get0_notBefore(cert)) || now.tv_sec > seconds_of(t, t->X509_get0_notAfter(cert))) {
     buf_printf(why, "%s is not valid now: check its dates, and this machine's clock", path);
+    return false;
+  }
+  if ((t->X509_get_extended_key_usage(cert) & both_ends) != both_ends) {
+    buf_printf(why, "%s is not for a member: its extendedKeyUsage needs serverAuth and clientAuth", path);
+    return false;
+  }
+  /* Building the chain verifies it against the authorities: SSL_CTX_build_cert_chain(3). */
+  if (t->SSL_CTX_ctrl(t->context, SSL_CTRL_BUILD_CERT_CHAIN, SSL_BUILD_CHAIN_FLAG_UNTRUSTED | SSL_BUILD_CHAIN_FLAG_NO_ROOT, NULL) != 1) {
+    t->ERR_clear_error();
+    buf_printf(why, "%s is not signed by a valid authority of --tls-ca", path);
     return false;
   }
   return true;
