@@ -315,8 +315,8 @@ function core.object(t) end
 ---@field range fun(self: vortex.Map, from?: any, to?: any): fun(): any, any the keys with `from <= key < to` in order, and their values
 ---@operator len: integer
 
---- Makes an ordered map, with the keys and values of `t`.
----@param t? table
+--- Makes an ordered map, with the keys and values of `t`. A map is returned as it is.
+---@param t? table|vortex.Map
 ---@return vortex.Map
 function core.map(t) end
 

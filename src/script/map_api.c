@@ -106,8 +106,11 @@ void script_map_push_new(lua_State *L)
 
 int script_map_new(lua_State *L)
 {
-  luaL_argexpected(L, lua_isnoneornil(L, 1) || lua_istable(L, 1), 1, "table");
   lua_settop(L, 1);
+  if (script_map_of(L, 1) != NULL) { /* so that a migration can run twice */
+    return 1;
+  }
+  luaL_argexpected(L, lua_isnil(L, 1) || lua_istable(L, 1), 1, "table");
   script_map_push_new(L);
   if (lua_istable(L, 1)) {
     lua_pushnil(L);

@@ -69,6 +69,11 @@ function T.test_range_is_a_key_like_any_other()
   lu.assertEquals({ load(source:format(table.concat(many_constants, ",")))(map) }, { "wide", "range" })
 end
 
+function T.test_a_map_is_not_converted_again()
+  local map = vortex.map { 1 }
+  lu.assertTrue(rawequal(vortex.map(map, "from"), map))
+end
+
 function T.test_a_loop_may_change_the_map()
   local map, seen = vortex.map { 1, 2, 3, 4 }, {}
   for key in pairs(map) do
