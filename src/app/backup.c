@@ -26,7 +26,7 @@
 #include "json/iter.h"
 #include "json/scan.h"
 
-#define FILE_MAX_BYTES ((size_t)4 << 30)
+#define FILE_MAX_BYTES (SIZE_MAX / 2) /* whatever was written must be readable */
 
 static bool complain(const char *path, const char *why)
 {

@@ -12,6 +12,7 @@
 #include "app/cluster_command.h"
 #include "app/script_host.h"
 #include "host/atomic_file.h"
+#include "host/private_folder.h"
 #include "lab/run/print.h"
 #include "json/iter.h"
 
@@ -56,7 +57,7 @@ static bool keep_scripts(const char *folder, struct slice reply)
   struct buf text = {0};
   bool good = true;
   if (json_value_string(json_member(reply, SLICE("scripts")), &text)) {
-    int dir = mkdir(folder, 0700) == 0 || errno == EEXIST ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    int dir = private_folder_make(folder) ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     good = dir >= 0 && atomic_file_write(dir, SCRIPT_HOST_FILE, buf_slice(&text)) == 0;
     if (!good) {
       lab_print(stderr, "vortex-lua: --join: %s: %s", folder, strerror(errno));

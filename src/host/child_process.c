@@ -82,12 +82,12 @@ static void close_others(int fd)
   }
 }
 
-/* Restores the default handlers: those of the parent would wake its loop. */
+/* Restores the default handlers: those of the parent would wake its loop. A SIGHUP to all processes of a service means the parent. */
 static void forget_signals(void)
 {
   sigset_t none;
   for (int i = 1; i < NSIG; i++) {
-    (void)signal(i, SIG_DFL);
+    (void)signal(i, i == SIGHUP ? SIG_IGN : SIG_DFL);
   }
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
