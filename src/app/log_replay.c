@@ -18,6 +18,7 @@
 #include "lab/run/print.h"
 #include "replica/replay.h"
 #include "script/script.h"
+#include "json/iter.h"
 #include "json/write.h"
 
 #define CLUSTER_GROUP "vortex.cluster"
@@ -209,6 +210,27 @@ static unsigned next_group(const struct wal *w, unsigned number)
   return name.len > 0 ? number : 0;
 }
 
+/* Only a change of the script leaves a group out. Without one, a missing group means a wrong script. */
+static bool is_left_out(struct member *m, struct slice name)
+{
+  return m->scripts.len > 0 && slice_equal(json_member(buf_slice(&m->scripts), SLICE("changed")), SLICE("true")) &&
+         replay_group(m->machine.node, name) == NULL && !node_failed(m->machine.node);
+}
+
+/* As next_group(), but passes over groups that are left out, with a warning. */
+static unsigned next_used_group(struct member *m, unsigned number)
+{
+  while ((number = next_group(m->replay->wal, number)) != 0) {
+    struct slice name = wal_group_name(m->replay->wal, number);
+    if (!is_left_out(m, name)) {
+      break;
+    }
+    lab_print(stderr, "group %.*s: WARNING: its data is left out: the active script does not open it at its start", (int)name.len,
+              name.ptr);
+  }
+  return number;
+}
+
 /* A group, with the state of its snapshot. NULL: the reason is on stderr. */
 static struct node_group *begin_group(struct member *m, unsigned number, struct wal_group_state *log)
 {
@@ -301,7 +323,7 @@ static bool fill_backup(void *arg, FILE *file)
   uint64_t groups = 0, lines = 1;
   bool good = true;
   for (unsigned number = next_group(w, 0); number != 0; number = next_group(w, number)) {
-    groups++;
+    groups += is_left_out(m, wal_group_name(w, number)) ? 0 : 1;
   }
   buf_append_str(&line, "{\"backup\":1");
   json_add_string(&line, "cluster", slice_of(m->self.cluster, strlen(m->self.cluster)));
@@ -310,7 +332,7 @@ static bool fill_backup(void *arg, FILE *file)
     json_add_string(&line, "scripts", buf_slice(&m->scripts));
   }
   write_line(&line, file);
-  for (unsigned number = next_group(w, 0); good && number != 0; number = next_group(w, number)) {
+  for (unsigned number = next_used_group(m, 0); good && number != 0; number = next_used_group(m, number)) {
     good = final_state(m, number, &state);
     for (size_t at = 0; good && at < state.len; lines++) {
       struct slice part = utf8_cut(slice_of(state.data + at, state.len - at), PART_BYTES);
@@ -434,7 +456,7 @@ int log_replay_compare(const struct log_replay *r, const char *new_script)
   struct comparison c = {.member.replay = r, .path = new_script};
   bool opened = member_open(&c.member) && machine_open(&c.next, &c.member, new_script, NULL);
   bool same = true;
-  for (unsigned number = next_group(r->wal, 0); opened && number != 0; number = next_group(r->wal, number)) {
+  for (unsigned number = opened ? next_used_group(&c.member, 0) : 0; number != 0; number = next_used_group(&c.member, number)) {
     struct slice name = wal_group_name(r->wal, number);
     same &= slice_equal(name, SLICE(CLUSTER_GROUP)) || compare_group(&c, number, name);
   }

@@ -49,6 +49,12 @@ local function lone()
   return member
 end
 
+local function change(member, script)
+  local status, text = members.command("cluster", "script", member:at(), script)
+  lu.assertEquals(status, 0, text)
+  return text
+end
+
 local function restored(file)
   return members.start({ source = SOURCE, count = 1, options = { "--restore", file } }).n1
 end
@@ -112,14 +118,23 @@ end
 function TestLog.test_each_entry_is_applied_by_its_own_script()
   local member, file = lone(), scratch.folder() .. "/two_scripts"
   local tenfold = variant("+ op.n", "+ 10 * op.n")
-  local status, text = members.command("cluster", "script", member:at(), tenfold)
-  lu.assertEquals(status, 0, text)
+  change(member, tenfold)
   lu.assertEquals(member:call({ type = "add", n = 1 }).sum, 16)
   member:kill()
   lu.assertStrContains(log(0, "--replay", tenfold, member.data), "the same results for 1 command,")
   log(0, "--backup", file, member.data)
   local new = members.start({ script = tenfold, count = 1, options = { "--restore", file } }).n1
   lu.assertEquals(new:call({ type = "add", n = 1 }).sum, 26)
+end
+
+function TestLog.test_a_group_that_is_left_out_is_skipped()
+  local member, file = lone(), scratch.folder() .. "/left_out"
+  change(member, variant('"texts"', '"extra"'))
+  change(member, "--previous")
+  member:kill()
+  lu.assertStrContains(log(0, "--replay", scratch.script(SOURCE), member.data), "group extra: WARNING")
+  lu.assertStrContains(log(0, "--backup", file, member.data), "group extra: WARNING")
+  lu.assertEquals(restored(file):call({ type = "add", n = 0 }).sum, 6)
 end
 
 function TestLog.test_wrong_command_lines()
