@@ -323,6 +323,17 @@ function TestCommand.test_a_backup_has_the_script()
   assert_points(restored, 2, 100)
 end
 
+function TestCommand.test_after_a_snapshot_the_old_script_need_not_load()
+  local settings = write(new_folder() .. "/settings", "")
+  local c = start { count = 1, source = counter(1, "", ("assert(io.open(%q)):close()"):format(settings)) }
+  add(c.n1)
+  change(c.n1, counter(10))
+  expect(0, "cluster", "snapshot", c.n1:at())
+  assert(os.remove(settings))
+  restart_all(c)
+  assert_points(c, 1, 10)
+end
+
 function TestCommand.test_a_skipped_entry_stays_skipped()
   local c = start { source = counter(1) }
   change(c.n1, (counter(10):gsub("function%(s, op%)", "function(s, op, index) s.from = s.from or index")))
