@@ -45,6 +45,7 @@ struct member {
   struct hello self;
   struct buf scripts; /* the file of this name; empty = none */
   struct machine machine;
+  lua_Integer active; /* the number of the active script; known behind CLUSTER_GROUP, the first group of a log */
 };
 
 /* ---- a node without a world ---- */
@@ -254,16 +255,18 @@ static bool apply(struct member *m, struct node_group *g, unsigned number, uint6
 
 /* ---- backups ---- */
 
-/* A new cluster has other members. The group's own rule for backups removes them. */
-static bool remove_members(struct machine *m, struct buf *state)
+/* A new cluster has other members. The group's own rule for backups removes them. `active` gets the active script's number. */
+static bool remove_members(struct machine *m, struct buf *state, lua_Integer *active)
 {
   lua_State *L = script_lua(m->script);
   luaL_loadstring(L, "local check, group = require 'vortex.check.core', require('vortex.raft').declared_groups[1]\n"
                      "local state = check.thaw(...)\n"
                      "local changing = state.scripts and state.scripts.change\n"
-                     "return changing, check.freeze(group.snapshot(state), 'state')");
+                     "local active = state.scripts and state.scripts.active\n"
+                     "return active and active.number or 0, changing, check.freeze(group.snapshot(state), 'state')");
   lua_pushlstring(L, state->data, state->len);
-  bool good = lua_pcall(L, 1, 2, 0) == LUA_OK;
+  bool good = lua_pcall(L, 1, 3, 0) == LUA_OK;
+  *active = good ? lua_tointeger(L, -3) : 0;
   if (good && lua_toboolean(L, -2)) {
     lab_print(stderr, "WARNING: the script was being changed: see `vortex-lua cluster status` after the restore");
   }
@@ -271,8 +274,22 @@ static bool remove_members(struct machine *m, struct buf *state)
   const char *text = lua_tolstring(L, -1, &len);
   buf_clear(state);
   buf_append(good ? state : &m->error, text, len);
-  lua_pop(L, good ? 2 : 1);
+  lua_pop(L, good ? 3 : 1);
   return good || machine_failed(m);
+}
+
+/* Groups replicate independently, so a member can know that a change has ended, and lack a group's part in it. */
+static void warn_if_behind(struct member *m, struct slice name)
+{
+  lua_State *L = script_lua(m->machine.script);
+  luaL_loadstring(L, "return require('vortex.upgrade.switch').runs(...)");
+  lua_pushlstring(L, name.ptr, name.len);
+  if (lua_pcall(L, 1, 1, 0) == LUA_OK && lua_tointeger(L, -1) < m->active) {
+    lab_print(stderr,
+              "group %.*s: WARNING: it has not switched to the active script: give that to `vortex-lua cluster script` after the restore",
+              (int)name.len, name.ptr);
+  }
+  lua_pop(L, 1);
 }
 
 static bool final_state(struct member *m, unsigned number, struct buf *state)
@@ -304,7 +321,11 @@ static bool final_state(struct member *m, unsigned number, struct buf *state)
               " command%s) may never have been acknowledged",
               (int)name.len, name.ptr, log.last, first, last, count, count == 1 ? "" : "s");
   }
-  return !slice_equal(name, SLICE(CLUSTER_GROUP)) || remove_members(&m->machine, state);
+  if (slice_equal(name, SLICE(CLUSTER_GROUP))) {
+    return remove_members(&m->machine, state, &m->active);
+  }
+  warn_if_behind(m, name);
+  return true;
 }
 
 /* Ends the object in `line`, writes it, and begins the next. */

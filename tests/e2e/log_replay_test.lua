@@ -137,6 +137,27 @@ function TestLog.test_a_group_that_is_left_out_is_skipped()
   lu.assertEquals(restored(file):call({ type = "add", n = 0 }).sum, 6)
 end
 
+function TestLog.test_a_group_that_has_missed_the_change_switches_after_the_restore()
+  local member, file = lone(), scratch.folder() .. "/missed_change"
+  local doubled = variant("{ apply", "{ migrate = function(state) return { sum = 2 * state.sum } end, apply")
+  change(member, doubled)
+  member:kill()
+  lu.assertNotStrContains(log(0, "--backup", file, member.data), "has not switched")
+  local entries = log(0, "--group", "main", member.data)
+  for _, kind in ipairs { "prepare", "commit" } do
+    local skips = {}
+    for line in entries:gmatch "[^\n]+" do
+      skips[#skips + 1] = line:find('"kind":"' .. kind .. '"') and "--skip=main:" .. line:match "entry (%d+)" or nil
+    end
+    skips[#skips + 1] = member.data
+    lu.assertStrContains(log(0, "--backup", file, table.unpack(skips)), "group main: WARNING: it has not switched", false, entries)
+    local new = members.start({ source = SOURCE, count = 1, start = false, options = { "--restore", file } }).n1
+    new:start():expect_stderr "raft main: leads" -- it need not be healthy yet
+    change(new, doubled)
+    lu.assertEquals(new:call({ type = "add", n = 0 }).sum, 12)
+  end
+end
+
 function TestLog.test_wrong_command_lines()
   local folder = scratch.folder()
   lu.assertStrContains(log(2, "--backup", "a", "--replay", "b", folder), "exclude each other")

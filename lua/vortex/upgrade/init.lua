@@ -19,7 +19,7 @@ local PERIOD = 0.25 -- seconds between two checks; entries of a change cause one
 local HOLD = 0.5 -- seconds for which requests wait for a change; later ones may get error 11
 local PATIENCE = 5 -- seconds for a group to apply an entry of a change
 local LINGER = 5 -- seconds for which a member stays after a call has failed in on_init
-local TIMEOUT, UNAVAILABLE = 0, 11
+local TIMEOUT, UNAVAILABLE, PRECONDITION = 0, 11, 22
 
 local M = {}
 
@@ -137,12 +137,13 @@ local function once_at_a_time(key, fn, ...)
   end
 end
 
--- A change that has ended was refused, or its "commit" stands before this "abort" in the group's log.
-local function abort_ended()
+-- A change that has ended was refused, or its "commit" stands before this entry in the group's log. Only a group from a backup of one
+-- member's folder can lack the "commit" of the active script.
+local function settle_ended()
   for _, declared in ipairs(raft.declared_groups) do
     local number = switch.prepared_for(declared.name)
     if number and M.has_ended(number) and declared.group:is_leader() then
-      once_at_a_time(declared, insist, declared, { kind = "abort", number = number })
+      once_at_a_time(declared, insist, declared, { kind = number == M.active_number() and "commit" or "abort", number = number })
     end
   end
 end
@@ -194,7 +195,7 @@ function M.check()
   if change and group:is_leader() then
     once_at_a_time(group, lead, change)
   end
-  abort_ended()
+  settle_ended()
   end_if_call_failed()
   versions.sweep(switch.uses)
   on_check()
@@ -210,6 +211,25 @@ end
 function M.begin(script, replaces)
   return group:propose({ kind = "script", step = "begin", script = script, replaces = replaces, from = versions.first.id },
     { timeout = PATIENCE }).number
+end
+
+--- Switches the groups that run a script before the active one, as after a restore. Returns whether there were any, or raises.
+--- It repeats the entries of the active script's change: a new change would migrate the other groups twice.
+function M.switch_stragglers()
+  local script, behind = M.scripts.active, { groups = {} }
+  for _, declared in ipairs(script and versions.serving.groups or {}) do
+    if switch.runs(declared.name) < script.number then
+      table.insert(behind.groups, declared)
+    end
+  end
+  if #behind.groups == 0 then
+    return false
+  end
+  local why, is_final = tell_groups(behind, { kind = "prepare", script = script, from = versions.first.id })
+  if not why then
+    why, is_final = tell_groups(behind, { kind = "commit", number = script.number })
+  end
+  return not why or core.error(is_final and PRECONDITION or UNAVAILABLE, why)
 end
 
 -- ---- the state machine: wire format ----

@@ -115,7 +115,7 @@ function M.request(body, log)
   log("to change the script to " .. bundle.title(script))
   script = body.previous == true and script or trial.complete(script)
   if script.id == old.id and not upgrade.scripts.change then
-    return ("%s is active already\n"):format(bundle.title(old))
+    return ("%s is active already%s\n"):format(bundle.title(old), upgrade.switch_stragglers() and "; all groups have switched to it" or "")
   end
   local down = change(script, old.number)
   local text = ("%s is active; before it: %s\n"):format(bundle.title(script), bundle.title(old))
