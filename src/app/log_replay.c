@@ -472,11 +472,25 @@ static bool compare_group(struct comparison *c, unsigned number, struct slice na
   return good && c->difference.len == 0;
 }
 
+/* `migrate` gets the id of the old script, and no state names that of the first one. */
+static void tell_first_script(struct comparison *c)
+{
+  lua_State *L = script_lua(c->next.script);
+  luaL_loadstring(L, "require('vortex.upgrade.versions').first = require('vortex.core').decode(...).first");
+  lua_pushlstring(L, c->member.scripts.data, c->member.scripts.len);
+  if (lua_pcall(L, 1, 0, 0) != LUA_OK) { /* the folder keeps no script */
+    lua_pop(L, 1);
+  }
+}
+
 int log_replay_compare(const struct log_replay *r, const char *new_script)
 {
   struct comparison c = {.member.replay = r, .path = new_script};
   bool opened = member_open(&c.member) && machine_open(&c.next, &c.member, new_script, NULL);
   bool same = true;
+  if (opened) {
+    tell_first_script(&c);
+  }
   for (unsigned number = opened ? next_used_group(&c.member, 0) : 0; number != 0; number = next_used_group(&c.member, number)) {
     struct slice name = wal_group_name(r->wal, number);
     same &= slice_equal(name, SLICE(CLUSTER_GROUP)) || compare_group(&c, number, name);

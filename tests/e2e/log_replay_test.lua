@@ -158,6 +158,13 @@ function TestLog.test_a_group_that_has_missed_the_change_switches_after_the_rest
   end
 end
 
+function TestLog.test_a_replay_tells_migrate_the_id_of_the_first_script()
+  local member = lone()
+  local id = member:call({ type = "vortex.cluster.status" }).script.id
+  local script = variant("{ apply", "{ migrate = function(_, from) error('from ' .. from) end, apply")
+  lu.assertStrContains(log(1, "--replay", script, member.data), "from " .. id)
+end
+
 function TestLog.test_wrong_command_lines()
   local folder = scratch.folder()
   lu.assertStrContains(log(2, "--backup", "a", "--replay", "b", folder), "exclude each other")

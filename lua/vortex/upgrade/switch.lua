@@ -142,7 +142,7 @@ end
 --- Gives the serving script the snapshot of another. Returns the reason if it refuses it.
 function M.adopt(name, snapshot)
   local head, new = snapshot:match("^" .. HEAD .. "[^\n]*\n") or "", versions.find(versions.serving, name)
-  local script = read_head(head).script
+  local script = read_head(head).script or versions.first
   local state, why = native.migrate(function()
     return receive(new, check.thaw(snapshot:sub(#head + 1)), script and script.id or "")
   end)
