@@ -693,7 +693,11 @@ core.on("vortex.cluster.backup", function(msg)
   if msg.body.ticket == nil then
     log_request(msg, "for a backup")
     return script.back_up(function(groups, scripts)
-      return { ticket = backup.take(core.decode(host.describe()).cluster, groups, scripts) }
+      local warning = script.left_out()
+      if warning then
+        core.log("warn", warning)
+      end
+      return { ticket = backup.take(core.decode(host.describe()).cluster, groups, scripts), warning = warning }
     end)
   end
   return { line = backup.line(msg.body.ticket, msg.body.number) }

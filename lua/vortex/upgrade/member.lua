@@ -304,6 +304,17 @@ function M.for_new_member()
   return kept and kept.changed and core.encode { first = kept.first, hash = kept.hash, active = kept.active, changed = true }
 end
 
+--- A warning that names the groups of other scripts, which no backup has; nil = there are none.
+function M.left_out()
+  local names = {}
+  for name in order.sorted_pairs(upgrade.scripts.groups or {}) do
+    if not versions.find({ groups = raft.declared_groups }, name) then
+      names[#names + 1] = core.escape(name)
+    end
+  end
+  return names[1] and "the backup lacks the groups that the active script leaves out: " .. table.concat(names, ", ")
+end
+
 --- Calls `take` with the groups and the file `scripts`, and returns its result. Raises if the states may be of different scripts.
 function M.back_up(take)
   catch_up()
