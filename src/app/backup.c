@@ -102,6 +102,9 @@ static bool fetch_lines(void *arg, FILE *file)
   char ticket[32];
   snprintf(ticket, sizeof ticket, "%.*s", (int)found.len, found.ptr);
   buf_append_char(&member, '\0');
+  if (good && json_value_string(json_member(buf_slice(&reply), SLICE("warning")), &line)) {
+    lab_print(stderr, "vortex-lua: warning: %.*s", (int)line.len, line.data);
+  }
   for (unsigned number = 1; good; number++) {
     buf_clear(&request);
     buf_clear(&reply);

@@ -195,7 +195,7 @@ function TestCommand.test_all_groups_switch_or_none()
   c.n2:call { type = "other", v = 2 }
   change(c.n1, counter(10))
   lu.assertEquals(#status(c.n1).groups, 2)
-  expect(0, "cluster", "backup", c.n1:at(), new_folder() .. "/backup")
+  suite.assert_words(expect(0, "cluster", "backup", c.n1:at(), new_folder() .. "/backup"), "leaves out: other")
   c.n1.process:expect_stderr "the active script leaves out: other"
   -- No trial has the state of a group that is not in use, so this error comes at the entry.
   refused(c.n2, counter(100, DOUBLE, OTHER_GROUP:format "migrate = function(s) s.v = 3 error 'never' end"), "changed: raft other", "never")
