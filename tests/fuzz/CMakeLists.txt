@@ -41,7 +41,7 @@ vortex_fuzz(wal_recover vortex_wal)
 vortex_fuzz(raft_step vortex_raft)
 target_sources(fuzz_raft_step PRIVATE raft_cluster.c raft_cluster_world.c)
 math(EXPR VORTEX_FUZZ_RUNS "${VORTEX_FUZZ_RUNS} / 10") # each input goes through a file
-vortex_fuzz(config_file vortex_lab)
+vortex_fuzz(config_file vortex_lab vortex_host)
 foreach(name command_line config_file option read_file) # not all of vortex_app, which has a main()
   target_sources(fuzz_config_file PRIVATE ${PROJECT_SOURCE_DIR}/src/app/${name}.c)
 endforeach()
