@@ -3,7 +3,9 @@
 #include "net.h"
 
 #include "cluster/clients.h"
+
 #include "cluster/tls.h"
+#include <signal.h>
 
 #define IDLE_MS  400
 #define STILL_MS 400 /* that a client may stand still */
@@ -344,6 +346,7 @@ TEST_IN(set_up_encrypted, tear_down, test_http_is_left_with_tls_too)
 {
   static const char page[] = "POST / HTTP/1.1\r\nHost: n1\r\n\r\n\n{\"body\":{\"type\":\"x\",\"msg_id\":1}}\n";
   struct world *w = *state;
+  signal(SIGPIPE, SIG_IGN); /* as in the program: OpenSSL uses write(), and this client sends until its connection is reset */
   for (int encrypted = 0; encrypted < 2; encrypted++) {
     int fd = net_connect(&w->at);
     fcntl(fd, F_SETFL, O_NONBLOCK);
