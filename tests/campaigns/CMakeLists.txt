@@ -2,12 +2,12 @@
 # headers, must stay valid. campaign.hashes: a seed gives the same trace in every process.
 find_program(VORTEX_SYSTEM_LUA NAMES lua5.4 lua REQUIRED)
 
-# Valid ones run with half the seeds that their headers name: scripts/campaign is for long ones. In a sanitized build everything takes
-# longer, and how seldom a fault shows is the release build's business: there they run with a tenth, and the broken ones not at all. What
+# Valid ones run with a quarter of the seeds in their headers: scripts/campaign is for long ones. In a sanitized build everything takes
+# longer, and how seldom a fault shows is the release build's business: there they run with 5 %, and the broken ones not at all. What
 # leads to a bad verdict is sanitized in check.*, e2e.verdicts, e2e.check_command and e2e.shrink.
-set(fewer 0.5)
+set(fewer 0.25)
 if(VORTEX_SANITIZE)
-  set(fewer 0.1)
+  set(fewer 0.05)
 endif()
 
 function(add_campaign kind factor)

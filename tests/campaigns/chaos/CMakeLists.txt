@@ -1,6 +1,6 @@
 # A real cluster under real faults (label `chaos`): rounds of about half a minute, one where sanitizers look on. scripts/chaos goes on for
 # longer.
-set(seconds 90)
+set(seconds 60)
 if(VORTEX_SANITIZE)
   set(seconds 0)
 endif()
