@@ -76,17 +76,32 @@ void heap_push(struct heap *h, struct heap_entry *e)
     h->cap = cap;
   }
   e->sequence = h->next_sequence++;
+  if (h->len == 0 || e->deadline < heap_min(h)->deadline) {
+    struct heap_entry *second = h->front;
+    h->front = e;
+    e->place = SIZE_MAX;
+    e = second;
+  }
+  if (e != NULL) {
+    sift_up(h->entries, h->len - (h->front != NULL), e);
+  }
   h->len++;
-  sift_up(h->entries, h->len - 1, e);
 }
 
 void heap_remove(struct heap *h, struct heap_entry *e)
 {
-  assert(e->place != 0 && e->place <= h->len);
+  h->len--;
+  if (e == h->front) {
+    h->front = NULL;
+    e->place = 0;
+    return;
+  }
+  size_t left = h->len - (h->front != NULL); /* in the array */
+  assert(e->place != 0 && e->place - 1 <= left);
   size_t at = e->place - 1;
   assert(h->entries[at] == e);
   e->place = 0;
-  struct heap_entry *last = h->entries[--h->len];
+  struct heap_entry *last = h->entries[left];
   if (last == e) {
     return;
   }
@@ -94,6 +109,6 @@ void heap_remove(struct heap *h, struct heap_entry *e)
   if (at > 0 && before(last, h->entries[(at - 1) / 2])) {
     sift_up(h->entries, at, last);
   } else {
-    sift_down(h->entries, h->len, at, last);
+    sift_down(h->entries, left, at, last);
   }
 }

@@ -13,12 +13,13 @@
 struct heap_entry {
   uint64_t deadline; /* set by the caller before heap_push */
   uint64_t sequence; /* set by heap_push */
-  size_t place;      /* index in the array plus one; 0 = not in a heap. Must be zero before the first use. */
+  size_t place;      /* index in the array plus one, or SIZE_MAX in front; 0 = not in a heap. Must be zero before the first use. */
 };
 
 struct heap {
+  struct heap_entry *front; /* NULL, or the earliest entry, outside of the array: one that is due at once comes and goes in O(1) */
   struct heap_entry **entries;
-  size_t len;
+  size_t len; /* with the one in front */
   size_t cap;
   uint64_t next_sequence;
 };
@@ -37,7 +38,7 @@ void heap_remove(struct heap *h, struct heap_entry *e);
 /* The entry with the earliest deadline, or NULL. Cannot fail. */
 static inline struct heap_entry *heap_min(const struct heap *h)
 {
-  return h->len == 0 ? NULL : h->entries[0];
+  return h->front != NULL || h->len == 0 ? h->front : h->entries[0];
 }
 
 static inline bool heap_contains(const struct heap_entry *e)
