@@ -198,6 +198,11 @@ static const char *scan_value(const char *at, const char *end)
   }
 }
 
+const char *json_canonical_end(const char *at, const char *end)
+{
+  return scan_value(at, end);
+}
+
 /* ---- the second pass ---- */
 
 /* Containers in the order of their opening brackets. */

@@ -16,4 +16,7 @@ void json_canonical(struct slice value, struct buf *out);
  * the value, which saves the caller a search for its end. Cannot fail. */
 const char *json_canonical_at(const char *at, const char *end, struct buf *out);
 
+/* The position behind that value if a quick check finds it canonical, else NULL. */
+const char *json_canonical_end(const char *at, const char *end);
+
 #endif

@@ -231,12 +231,18 @@ uint64_t group_outcome(struct node_group *g, uint64_t index, const struct slice 
   return outcome == 0 ? 1 : outcome;
 }
 
+/* Entries that this process has appended were checked then. Those from the disk may be anything. */
+static int decode_command(const struct node_group *g, uint64_t index, struct slice bytes, struct wire_command *out)
+{
+  return g->checked_from != 0 && index >= g->checked_from ? wire_decode_valid_command(bytes, out) : wire_decode_command(bytes, out);
+}
+
 int group_apply_entry(struct node_group *g, uint64_t index, const struct wal_entry *e)
 {
   struct wire_command c;
   if (e->type == RAFT_CONFIGURATION) {
     apply_members(g, index, e->bytes);
-  } else if (e->type != RAFT_COMMAND || wire_decode_command(e->bytes, &c) != 0) {
+  } else if (e->type != RAFT_COMMAND || decode_command(g, index, e->bytes, &c) != 0) {
     digest(g, index, EFFECT_NOTHING, 0, 0, 0, e->bytes);
   } else if (c.kind == WIRE_OPEN) {
     apply_open(g, index, e->term, &c);

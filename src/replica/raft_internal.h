@@ -191,6 +191,7 @@ struct node_group {
   bool all_members;
   struct raft *raft;      /* NULL = not started */
   unsigned number;        /* its group number in the log */
+  uint64_t checked_from;  /* the first entry that was not recovered from the disk; 0 = all were */
   uint64_t sequence_base; /* the log's sequence before the core's first one: the core counts from 1 at each start */
   uint64_t persisted;     /* newest durable sequence that the core knows */
   enum group_phase phase;

@@ -248,6 +248,7 @@ int storage_recover_group(struct node_group *g)
       .first_prev_term = state.first_prev_term,
   };
   g->sequence_base = state.appended;
+  g->checked_from = state.last + 1;
   g->last_size = state.snapshot_data.len;
   int error = read_base(g, &state, &recovered);
   if (error == 0) {

@@ -1,6 +1,6 @@
 /* Raft messages as JSON. One table describes the fields of each type for writer and reader, so that the two cannot disagree.
  * The reader expects fields in the order in which nodes write them, and accepts any order more slowly: most of a node's input is
- * appends. */
+ * appends. For these and their answers the loops over the table are unrolled, so that the compiler sees constants. */
 #include "replica/raft_wire.h"
 
 #include <stdlib.h>
@@ -185,8 +185,8 @@ static uint64_t number_at(const void *at)
   return number;
 }
 
-static void write_field(struct buf *out, const struct field *f, const struct raft_message *m, const struct wal_entry *entries,
-                        struct slice chunk, const struct wire_names *names)
+static JSON_INLINE void write_field(struct buf *out, const struct field *f, const struct raft_message *m, const struct wal_entry *entries,
+                                    struct slice chunk, const struct wire_names *names)
 {
   const char *at = (const char *)m + f->offset;
   switch (f->kind) {
@@ -195,7 +195,11 @@ static void write_field(struct buf *out, const struct field *f, const struct raf
     wire_write_number(out, number_at(at));
     break;
   case FLAG:
-    buf_append_str(out, *(const bool *)at ? "true" : "false");
+    if (*(const bool *)at) {
+      buf_append_str(out, "true");
+    } else {
+      buf_append_str(out, "false");
+    }
     break;
   case PREV:
     buf_append_char(out, '[');
@@ -215,19 +219,34 @@ static void write_field(struct buf *out, const struct field *f, const struct raf
   }
 }
 
+static JSON_INLINE void write_message(struct buf *out, const struct message_format *format, struct slice group,
+                                      const struct raft_message *m, const struct wal_entry *entries, struct slice chunk,
+                                      const struct wire_names *names)
+{
+  buf_append_str(out, "\"type\":\"");
+  buf_append_slice(out, format->type);
+  buf_append_str(out, "\",\"group\":");
+  json_write_string_lossy(out, group);
+#pragma GCC unroll 12
+  for (size_t i = 0; i < FIELDS_MAX; i++) {
+    if (format->fields[i].name.len > 0) {
+      buf_append_slice(out, format->fields[i].lead);
+      write_field(out, &format->fields[i], m, entries, chunk, names);
+    }
+  }
+}
+
 void wire_encode(struct buf *out, struct slice group, const struct raft_message *m, const struct wal_entry *entries, struct slice chunk,
                  const struct wire_names *names)
 {
   assert(m->type < RAFT_MESSAGE_TYPES);
   assert(implies(m->type == RAFT_INSTALL_SNAPSHOT, m->install.length == chunk.len && m->install.configuration != NULL));
-  const struct message_format *format = &formats[m->type];
-  buf_append_str(out, "\"type\":\"");
-  buf_append_slice(out, format->type);
-  buf_append_str(out, "\",\"group\":");
-  json_write_string_lossy(out, group);
-  for (const struct field *f = format->fields; f->name.len > 0; f++) {
-    buf_append_slice(out, f->lead);
-    write_field(out, f, m, entries, chunk, names);
+  if (m->type == RAFT_APPEND) {
+    write_message(out, &formats[RAFT_APPEND], group, m, entries, chunk, names);
+  } else if (m->type == RAFT_APPEND_RESPONSE) {
+    write_message(out, &formats[RAFT_APPEND_RESPONSE], group, m, entries, chunk, names);
+  } else {
+    write_message(out, &formats[m->type], group, m, entries, chunk, names);
   }
 }
 
@@ -295,11 +314,15 @@ static const char *read_entry(struct wire_message *w, const char *at, const char
     return NULL;
   }
   size_t before = w->bytes.len;
-  at = json_canonical_at(json_skip_space(at + 1, end), end, &w->bytes);
-  at = json_skip_space(at, end);
+  const char *value = json_skip_space(at + 1, end);
+  const char *proposal_end = wire_proposal_end(value, end);
+  if (proposal_end != NULL) {
+    buf_append(&w->bytes, value, (size_t)(proposal_end - value));
+  }
+  at = json_skip_space(proposal_end != NULL ? proposal_end : json_canonical_at(value, end, &w->bytes), end);
   struct slice bytes = slice_of(w->bytes.data + before, w->bytes.len - before);
-  uint8_t type = RAFT_NOOP;
-  if (*at != ']' || bytes.len > WAL_ENTRY_MAX_BYTES || !classify(w, bytes, &type, names)) {
+  uint8_t type = RAFT_COMMAND;
+  if (*at != ']' || bytes.len > WAL_ENTRY_MAX_BYTES || (proposal_end == NULL && !classify(w, bytes, &type, names))) {
     return NULL;
   }
   if (type == RAFT_NOOP) {
@@ -422,12 +445,9 @@ static const char *inconsistency(const struct wire_message *w)
   return m->install.length == 0 && m->install.size > 0 ? "the chunk is empty" : NULL;
 }
 
-/* The field of this name; looks at `guess` first, since fields mostly come in the order of the table. NULL: none of ours. */
-static const struct field *find_field(const struct message_format *format, const struct field *guess, struct slice name)
+/* NULL: none of ours. */
+static const struct field *find_field(const struct message_format *format, struct slice name)
 {
-  if (guess->name.len > 0 && slice_equal(guess->name, name)) {
-    return guess;
-  }
   for (const struct field *f = format->fields; f->name.len > 0; f++) {
     if (slice_equal(f->name, name)) {
       return f;
@@ -452,7 +472,7 @@ static bool read_group(struct wire_message *w, struct slice value)
 }
 
 /* Reads the digits of a number that ends behind them. NULL: it does not, or there are none. */
-static const char *read_plain_number(const char *at, const char *end, char *to)
+static JSON_INLINE const char *read_plain_number(const char *at, const char *end, char *to)
 {
   uint64_t number;
   const char *behind = wire_read_digits(at, end, &number);
@@ -466,23 +486,20 @@ static const char *read_plain_number(const char *at, const char *end, char *to)
 /* Where a body is read, and what is wrong with it so far. */
 struct walk {
   const struct message_format *format;
-  const struct field *guess; /* the field that should come next */
   const char *end;
   const char *wrong_group; /* NULL = fine */
   const char *wrong[FIELDS_MAX];
   struct buf scratch;
 };
 
-/* Reads a member that comes when it should, spelled as nodes write it: most are, and need no look for where they end. `at` is its first
- * quote. Returns the position behind it, or NULL: it is another one, or spelled in another way, or wrong. */
-static const char *read_expected(struct wire_message *w, struct walk *k, const char *at, const struct wire_names *names)
+/* Reads this field if it follows, spelled as nodes write it. `at` is the comma before it. Returns the position behind it, or NULL. */
+static JSON_INLINE const char *read_expected(struct wire_message *w, const struct walk *k, const struct field *f, const char *at,
+                                             const struct wire_names *names)
 {
-  const struct field *f = k->guess;
-  size_t len = f->lead.len - 1; /* without the comma */
-  if (f->name.len == 0 || (size_t)(k->end - at) <= len || !slice_equal(slice_of(at, len), slice_of(f->lead.ptr + 1, len))) {
+  if (f->name.len == 0 || (size_t)(k->end - at) <= f->lead.len || !slice_equal(slice_of(at, f->lead.len), f->lead)) {
     return NULL;
   }
-  at += len;
+  at += f->lead.len;
   char *to = (char *)&w->message + f->offset;
   switch (f->kind) {
   case NUMBER:
@@ -504,20 +521,26 @@ static const char *read_expected(struct wire_message *w, struct walk *k, const c
   default:
     return NULL;
   }
-  if (at != NULL) {
-    k->wrong[f - k->format->fields] = NULL;
-    k->guess = f + 1 < k->format->fields + FIELDS_MAX ? f + 1 : k->format->fields;
-  }
   return at;
+}
+
+/* Reads the fields that come in the order of the table: most do, and need no search for their end. The others count as missing. */
+static JSON_INLINE const char *read_in_order(struct wire_message *w, struct walk *k, const struct message_format *format, const char *at,
+                                             const struct wire_names *names)
+{
+#pragma GCC unroll 12
+  for (size_t i = 0; i < FIELDS_MAX; i++) {
+    const char *behind = read_expected(w, k, &format->fields[i], at, names);
+    k->wrong[i] = behind != NULL ? NULL : format->fields[i].missing; /* NULL behind the last */
+    at = behind != NULL ? behind : at;
+  }
+  return json_skip_space(at, k->end);
 }
 
 /* Reads the value at `at` of the member `name`. Returns the position behind it. */
 static const char *read_member(struct wire_message *w, struct walk *k, struct slice name, const char *at, const struct wire_names *names)
 {
-  const struct field *f = find_field(k->format, k->guess, name);
-  if (f != NULL) {
-    k->guess = f + 1 < k->format->fields + FIELDS_MAX ? f + 1 : k->format->fields;
-  }
+  const struct field *f = find_field(k->format, name);
   const char **wrong = f == NULL ? NULL : &k->wrong[f - k->format->fields];
   if (f != NULL && f->kind == ENTRIES) {
     const char *behind = read_entries(w, at, k->end, names);
@@ -566,19 +589,18 @@ static const char *read_head(struct wire_message *w, struct walk *k, struct slic
 static const char *read_members(struct wire_message *w, const struct message_format *format, struct slice type, struct slice body,
                                 const struct wire_names *names)
 {
-  struct walk k = {.format = format, .guess = format->fields, .end = body.ptr + body.len, .wrong_group = "group is missing"};
-  for (size_t i = 0; i < FIELDS_MAX; i++) {
-    k.wrong[i] = format->fields[i].missing; /* NULL behind the last */
-  }
+  struct walk k = {.format = format, .end = body.ptr + body.len, .wrong_group = "group is missing"};
   const char *at = read_head(w, &k, type, body);
+  if (format == &formats[RAFT_APPEND]) {
+    at = read_in_order(w, &k, &formats[RAFT_APPEND], at, names);
+  } else if (format == &formats[RAFT_APPEND_RESPONSE]) {
+    at = read_in_order(w, &k, &formats[RAFT_APPEND_RESPONSE], at, names);
+  } else {
+    at = read_in_order(w, &k, format, at, names);
+  }
   while (*at != '}') {
     bool plain;
     at = *at == ',' ? json_skip_space(at + 1, k.end) : at;
-    const char *behind = read_expected(w, &k, at, names);
-    if (behind != NULL) {
-      at = json_skip_space(behind, k.end);
-      continue;
-    }
     const char *quote = json_string_end_within(at + 1, k.end, &plain);
     struct slice name = slice_of(at + 1, (size_t)(quote - at - 1));
     if (!plain) {

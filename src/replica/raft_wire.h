@@ -95,4 +95,10 @@ void wire_encode_command(struct buf *out, const struct wire_command *c);
  * general. */
 int wire_decode_command(struct slice bytes, struct wire_command *out);
 
+/* The same for bytes that wire_decode_command is known to accept. The command is not scanned. */
+int wire_decode_valid_command(struct slice bytes, struct wire_command *out);
+
+/* The position behind the value at `at` of accepted JSON text, if one pass shows that it is a proposal's canonical envelope. Else NULL. */
+const char *wire_proposal_end(const char *at, const char *end);
+
 #endif

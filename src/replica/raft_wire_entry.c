@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "node/wire.h"
 #include "replica/raft_wire.h"
+#include "json/canonical.h"
 #include "json/iter.h"
 #include "json/scan.h"
 
@@ -151,6 +152,7 @@ void wire_encode_command(struct buf *out, const struct wire_command *c)
 struct reader {
   const char *at;
   const char *end;
+  bool odd_number; /* one was negative or long, and may not be canonical */
 };
 
 static inline void expect(struct reader *r, const char *text, size_t len)
@@ -169,6 +171,7 @@ static inline uint64_t expect_number(struct reader *r)
   }
   const char *behind = wire_read_digits(r->at, r->end, &value);
   if (behind == r->at) { /* negative, or long */
+    r->odd_number = true;
     while (behind < r->end && (*behind == '-' || (*behind >= '0' && *behind <= '9'))) {
       behind++;
     }
@@ -201,33 +204,63 @@ static int decode_open(struct slice bytes, struct wire_command *out)
   return fits ? 0 : ERROR_MALFORMED;
 }
 
+/* Reads what stands before a proposal's command. False: it is no proposal. */
+static JSON_INLINE bool read_before_command(struct reader *r, struct wire_command *out)
+{
+  EXPECT(r, "{\"below\":");
+  out->kind = WIRE_PROPOSAL;
+  out->below = expect_number(r);
+  EXPECT(r, ",\"command\":");
+  return r->at != NULL;
+}
+
+/* Takes the command, which ends at `end` (NULL: it is wrong), and reads the rest of the envelope. */
+static JSON_INLINE void read_from_command(struct reader *r, const char *end, struct wire_command *out)
+{
+  out->command = slice_of(r->at, end == NULL ? 0 : (size_t)(end - r->at));
+  r->at = end;
+  EXPECT(r, ",\"sequence\":");
+  out->sequence = expect_number(r);
+  EXPECT(r, ",\"session\":");
+  out->session = expect_number(r);
+  out->version = 0;
+  if (r->at != NULL && r->at != r->end && *r->at == ',') {
+    EXPECT(r, ",\"version\":");
+    out->version = expect_number(r);
+    r->at = out->version != 0 ? r->at : NULL;
+  }
+  EXPECT(r, "}");
+}
+
 int wire_decode_command(struct slice bytes, struct wire_command *out)
 {
   struct reader r = {.at = bytes.ptr, .end = bytes.ptr + bytes.len};
-  EXPECT(&r, "{\"below\":");
-  if (r.at == NULL) {
+  if (!read_before_command(&r, out)) {
     return decode_open(bytes, out);
   }
-  out->kind = WIRE_PROPOSAL;
-  out->below = expect_number(&r);
-  EXPECT(&r, ",\"command\":");
-  if (r.at == NULL) {
-    return ERROR_MALFORMED;
-  }
   struct json_scanner s = {.begin = r.at, .end = r.end};
-  const char *command = r.at;
-  r.at = json_scan_value(&s, command, 1);
-  out->command = slice_of(command, r.at == NULL ? 0 : (size_t)(r.at - command));
-  EXPECT(&r, ",\"sequence\":");
-  out->sequence = expect_number(&r);
-  EXPECT(&r, ",\"session\":");
-  out->session = expect_number(&r);
-  out->version = 0;
-  if (r.at != NULL && r.at != r.end && *r.at == ',') {
-    EXPECT(&r, ",\"version\":");
-    out->version = expect_number(&r);
-    r.at = out->version != 0 ? r.at : NULL;
+  read_from_command(&r, json_scan_value(&s, r.at, 1), out);
+  return r.at == r.end ? 0 : ERROR_MALFORMED;
+}
+
+int wire_decode_valid_command(struct slice bytes, struct wire_command *out)
+{
+  struct reader r = {.at = bytes.ptr, .end = bytes.ptr + bytes.len};
+  if (!read_before_command(&r, out)) {
+    return decode_open(bytes, out);
   }
-  EXPECT(&r, "}");
-  return r.at != NULL && r.at == r.end ? 0 : ERROR_MALFORMED;
+  const char *q = memrchr(r.at, 'q', (size_t)(r.end - r.at)); /* the last one is that of "sequence" */
+  assert(q != NULL);
+  read_from_command(&r, q - strlen(",\"se"), out);
+  return r.at == r.end ? 0 : ERROR_MALFORMED;
+}
+
+const char *wire_proposal_end(const char *at, const char *end)
+{
+  struct reader r = {.at = at, .end = end};
+  struct wire_command c;
+  if (read_before_command(&r, &c)) {
+    read_from_command(&r, json_canonical_end(r.at, end), &c);
+  }
+  return r.odd_number ? NULL : r.at;
 }

@@ -304,7 +304,12 @@ static void check_command(struct slice bytes)
   if (wire_decode_command(bytes, &c) == 0) {
     struct wire_command again;
     struct buf out = {0};
+    struct buf unscanned = {0};
+    CHECK(wire_decode_valid_command(bytes, &again) == 0);
+    wire_encode_command(&unscanned, &again);
     wire_encode_command(&out, &c);
+    CHECK(slice_equal(buf_slice(&out), buf_slice(&unscanned)));
+    buf_free(&unscanned);
     CHECK(wire_decode_command(buf_slice(&out), &again) == 0);
     CHECK(again.kind == c.kind);
     CHECK(c.kind == WIRE_OPEN ? again.nonce == c.nonce

@@ -146,6 +146,40 @@ TEST(test_commands)
   guarded_free(&memory);
 }
 
+TEST(test_a_valid_command_may_look_like_its_envelope)
+{
+  static const char *const commands[] = {"1", "\"q\"", PROPOSAL, "\",\\\"sequence\\\":7\""};
+  for (size_t i = 0; i < 2 * sizeof commands / sizeof *commands; i++) {
+    struct wire_command c = {.kind = WIRE_PROPOSAL, .session = 4, .sequence = 5, .version = i % 2, .command = text_of(commands[i / 2])};
+    struct wire_command read;
+    struct buf bytes = {0};
+    wire_encode_command(&bytes, &c);
+    assert_int_equal(wire_decode_valid_command(buf_slice(&bytes), &read), 0);
+    assert_true(slice_equal(read.command, c.command));
+    assert_true(read.session == 4 && read.sequence == 5 && read.version == c.version);
+    assert_ptr_equal(wire_proposal_end(bytes.data, bytes.data + bytes.len), bytes.data + bytes.len);
+    buf_free(&bytes);
+  }
+}
+
+TEST(test_one_pass_takes_only_canonical_proposals)
+{
+  static const char *const others[] = {
+      "null",
+      "{\"nonce\":1,\"open\":\"a\"}",
+      "{\"below\":-0,\"command\":1,\"sequence\":1,\"session\":1}",
+      "{\"below\":1.0,\"command\":1,\"sequence\":1,\"session\":1}",
+      "{\"below\":1,\"command\": 1,\"sequence\":1,\"session\":1}",
+      "{\"below\":1,\"command\":{\"b\":1,\"a\":1},\"sequence\":1,\"session\":1}",
+      "{\"below\":1,\"command\":1,\"d\":1,\"sequence\":1,\"session\":1}",
+      "{\"below\":1,\"command\":1,\"sequence\":1,\"session\":1,\"version\":0}",
+      "{\"below\":1,\"command\":1,\"sequence\":1,\"session\":1,\"z\":1}",
+  };
+  for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+    assert_null(wire_proposal_end(others[i], others[i] + strlen(others[i])));
+  }
+}
+
 /* What goes into the log is canonical already. */
 TEST(test_entries_are_canonical)
 {
