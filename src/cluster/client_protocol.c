@@ -2,6 +2,7 @@
  * no client can speak for another one. */
 #include "cluster/client_protocol.h"
 
+#include "json/compact.h"
 #include "json/iter.h"
 #include "json/line.h"
 #include "json/write.h"
@@ -122,6 +123,10 @@ bool client_protocol_name(struct slice dest, uint64_t *number, struct slice *nod
 
 size_t client_protocol_body(struct slice line, struct slice *src)
 {
+  size_t head = json_compact_head(line, src);
+  if (head > 0) {
+    return head;
+  }
   struct slice dest; /* with all members in their order, each key is compared once */
   struct slice body;
   json_find(line, {SLICE("src"), src}, {SLICE("dest"), &dest}, {SLICE("body"), &body});

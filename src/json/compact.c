@@ -53,6 +53,24 @@ static inline bool take_member(struct json_scanner *s, const char **at, struct j
   return *at != NULL;
 }
 
+static JSON_INLINE bool take_head(const struct json_scanner *s, const char **at, struct slice *src, struct slice *dest)
+{
+  return take(s, at, SLICE("\"src\":\"")) && take_name(s, at, src) && take(s, at, SLICE("\",\"dest\":\"")) && take_name(s, at, dest) &&
+         take(s, at, SLICE("\",\"body\":{"));
+}
+
+size_t json_compact_head(struct slice line, struct slice *src)
+{
+  struct json_scanner s = {.begin = line.ptr, .end = line.ptr + line.len};
+  const char *at = line.ptr;
+  struct slice dest;
+  if (!take(&s, &at, SLICE("{")) || !take_head(&s, &at, src, &dest)) {
+    return 0;
+  }
+  *src = slice_of(src->ptr - 1, src->len + 2);
+  return (size_t)(at - 1 - line.ptr);
+}
+
 bool json_compact_scan(struct slice line, struct json_envelope *out)
 {
   if (line.len < 3 || line.ptr[0] != '{' || memcmp(line.ptr + line.len - 2, "}}", 2) != 0) {
@@ -64,8 +82,7 @@ bool json_compact_scan(struct slice line, struct json_envelope *out)
   if (take(&s, &at, SLICE("\"id\":")) && !(take_number(&s, &at, &out->id) && take(&s, &at, SLICE(",")))) {
     return false;
   }
-  if (!take(&s, &at, SLICE("\"src\":\"")) || !take_name(&s, &at, &out->src) || !take(&s, &at, SLICE("\",\"dest\":\"")) ||
-      !take_name(&s, &at, &out->dest) || !take(&s, &at, SLICE("\",\"body\":{"))) {
+  if (!take_head(&s, &at, &out->src, &out->dest)) {
     return false;
   }
   out->body = slice_of(at - 1, (size_t)(s.end - at) + 2);
