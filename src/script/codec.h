@@ -21,8 +21,8 @@
 
 struct script;
 
-/* The decoder's cache of names: keys and types repeat, and finding them here is faster than having Lua intern them. A name keeps its
- * place for good. */
+/* The decoder's cache of names: keys and types repeat, and finding them here is faster than having Lua intern them. It is emptied when
+ * many names have found no place: those of the start would keep out those of the load. */
 #define CODEC_NAMES 64
 struct codec_name {
   uint64_t head, tail; /* its first and last eight bytes */

@@ -7,9 +7,11 @@
 #include "json/read.h"
 #include "json/scan.h"
 
-#define BATCH       32 /* values collected on the stack before they go into a table */
-#define NAME_BYTES  16 /* longest name in the cache */
-#define NAME_PLACES 4  /* in which a name may be */
+#define BATCH       32   /* values collected on the stack before they go into a table */
+#define FEW         6    /* values that get stack at first: a new coroutine has so much, and growing it takes long */
+#define NAME_BYTES  16   /* longest name in the cache */
+#define NAME_PLACES 4    /* in which a name may be */
+#define NAME_MISSES 1024 /* until the cache is emptied */
 
 struct decoder {
   struct script *script;
@@ -55,14 +57,31 @@ static JSON_INLINE const char *string(struct decoder *d, const char *at)
   return end + 1;
 }
 
+static void forget_names(struct script *s, lua_State *L)
+{
+  s->name_misses = 0;
+  s->name_resets++;
+  for (size_t i = 0; i < CODEC_NAMES; i++) {
+    if (s->names[i].len > 0) {
+      s->names[i].len = 0;
+      luaL_unref(L, LUA_REGISTRYINDEX, s->names[i].ref);
+    }
+  }
+}
+
 /* Pushes a name, and gives it the free place. One that ends with a digit is mostly data, and stays out. */
 static __attribute__((noinline)) void learn_name(lua_State *L, struct codec_name *place, struct slice text, uint64_t head, uint64_t tail)
 {
   lua_pushlstring(L, text.ptr, text.len); /* may run a finaliser that decodes */
-  if (place->len == 0 && !json_is_digit(text.ptr[text.len - 1])) {
+  if (json_is_digit(text.ptr[text.len - 1])) {
+    return;
+  }
+  if (place->len == 0) {
     lua_pushvalue(L, -1);
     int ref = luaL_ref(L, LUA_REGISTRYINDEX);
     *place = (struct codec_name){head, tail, (unsigned)text.len, ref};
+  } else if (++script_of(L)->name_misses == NAME_MISSES) {
+    forget_names(script_of(L), L);
   }
 }
 
@@ -140,14 +159,16 @@ static void flush_elements(lua_State *L, int base, int first, int n, bool last)
 static const char *array(struct decoder *d, const char *at)
 {
   lua_State *L = d->L;
-  luaL_checkstack(L, BATCH + 8, "JSON");
+  luaL_checkstack(L, FEW + 8, "JSON");
   lua_pushnil(L);
   int base = lua_gettop(L);
   int first = 1;
   int n = 0;
   at = skip_space(at);
   while (*at != ']') {
-    if (n == BATCH) {
+    if (n == FEW) {
+      luaL_checkstack(L, BATCH + 8, "JSON");
+    } else if (n == BATCH) {
       flush_elements(L, base, first, n, false);
       first += n;
       n = 0;
@@ -190,17 +211,20 @@ static void flush_members(lua_State *L, int base, bool first, int n, bool distin
 static const char *object(struct decoder *d, const char *at)
 {
   lua_State *L = d->L;
-  luaL_checkstack(L, 2 * BATCH + 8, "JSON");
+  luaL_checkstack(L, 2 * FEW + 8, "JSON");
   lua_pushnil(L);
   int base = lua_gettop(L);
   bool first = true;
-  uint64_t marks = 0;    /* of the keys so far */
-  uint64_t repeated = 0; /* marks of several keys */
+  uint64_t marks = 0;                       /* of the keys so far */
+  uint64_t repeated = 0;                    /* marks of several keys */
+  unsigned resets = d->script->name_resets; /* after another one, a key may have another mark */
   int n = 0;
   at = skip_space(at);
   while (*at != '}') {
-    if (n == BATCH) {
-      flush_members(L, base, first, n, repeated == 0);
+    if (n == FEW) {
+      luaL_checkstack(L, 2 * BATCH + 8, "JSON");
+    } else if (n == BATCH) {
+      flush_members(L, base, first, n, repeated == 0 && resets == d->script->name_resets);
       first = false;
       n = 0;
     }
@@ -218,7 +242,7 @@ static const char *object(struct decoder *d, const char *at)
     }
   }
   if (n > 0 || first) {
-    flush_members(L, base, first, n, repeated == 0);
+    flush_members(L, base, first, n, repeated == 0 && resets == d->script->name_resets);
   }
   return at + 1;
 }

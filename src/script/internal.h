@@ -215,6 +215,8 @@ struct script {
   size_t fields_len;
   size_t fields_cap;
   struct codec_name names[CODEC_NAMES];
+  unsigned name_misses; /* names that have found no place in it */
+  unsigned name_resets;
   struct buf text;    /* buffer of the decoder: strings with escapes */
   struct buf encoded; /* buffer for a text that is encoded before a line begins */
 

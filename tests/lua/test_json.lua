@@ -81,6 +81,17 @@ function TestJson:test_the_last_of_duplicate_keys_counts()
   lu.assertEquals(decode '{"a":1,"b":2,"\\u0061":3}', { a = 3, b = 2 })
 end
 
+-- Between the two keys the decoder empties its cache of names, and learns the key anew in another place.
+function TestJson:test_the_last_of_duplicate_keys_counts_among_many_names()
+  for round = 1, 20 do
+    local members = {}
+    for i = 1, 1100 + round do
+      members[i] = i % 40 == 0 and '"key":0,"many":0' or ('"%dk":0'):format(i % 200)
+    end
+    lu.assertEquals(decode('{"key":1,"many":{' .. table.concat(members, ",") .. '},"key":2}').key, 2)
+  end
+end
+
 local REFUSED = {
   { function() end, "encode: value: a function" },
   { { a = { { x = 0 / 0 } } }, "value.a%[1%].x: NaN" },
