@@ -6,9 +6,10 @@
 ---
 --- Elements are compared as Lua table keys, so 1 and 1.0 are the same. Adding, removing and testing are O(1).
 local core = require "vortex.core"
-local order = require "vortex.order"
 
 local M = {}
+
+local array, getmetatable, setmetatable, type = core.array, getmetatable, setmetatable, type
 
 ---@alias vortex.Scalar string|number|boolean|lightuserdata
 
@@ -36,7 +37,8 @@ function M.new(elements)
 end
 
 local function check_element(value)
-  if not (order.has(value) or value == core.null) or value ~= value then
+  local kind = type(value)
+  if not (kind == "number" or kind == "string" or kind == "boolean" or value == core.null) or value ~= value then
     error(("set: %s cannot be an element: only strings, numbers, booleans and null"):format(tostring(value)), 3)
   end
 end
@@ -50,8 +52,17 @@ local function elements_of(list_or_set)
   return list_or_set
 end
 
-local function as_set(list_or_set)
-  return getmetatable(list_or_set) == Set and list_or_set or M.new(elements_of(list_or_set))
+-- A table with the elements as its keys.
+local function keys_of(list_or_set)
+  if getmetatable(list_or_set) == Set then
+    return list_or_set.slot_of
+  end
+  local keys = {}
+  for _, value in ipairs(elements_of(list_or_set)) do
+    check_element(value)
+    keys[value] = true
+  end
+  return keys
 end
 
 local function close_holes(set)
@@ -86,7 +97,7 @@ end
 ---@param elements vortex.Scalar[]|vortex.Set
 ---@return vortex.Scalar[] new
 function Set:add_all(elements)
-  local new, n = core.array {}, 0
+  local new, n = array {}, 0
   local slots, slot_of = self.slots, self.slot_of
   for _, value in ipairs(elements_of(elements)) do
     if not slot_of[value] then
@@ -139,7 +150,7 @@ end
 --- The elements as a JSON array, in the order in which they were added.
 ---@return vortex.Scalar[]
 function Set:array()
-  local list, n = core.array {}, 0
+  local list, n = array {}, 0
   for i = 1, self.last do
     local value = self.slots[i]
     if value ~= nil then
@@ -153,7 +164,7 @@ end
 --- The elements as a JSON array, sorted by type (null, booleans, numbers, strings), then by value. Equal sets give equal arrays.
 ---@return vortex.Scalar[]
 function Set:sorted()
-  local list, numbers, strings = core.array {}, {}, {}
+  local list, numbers, strings = array {}, {}, {}
   local n = 0
   for _, value in ipairs { core.null, false, true } do
     if self.slot_of[value] then
@@ -198,13 +209,15 @@ function Set:union(other)
 end
 
 local function filter(set, other, wanted)
-  other = as_set(other)
-  local result = M.new()
-  for value in set:each() do
-    if other:has(value) == wanted then
-      result:add(value)
+  local keys, result, last = keys_of(other), M.new(), 0
+  for i = 1, set.last do
+    local value = set.slots[i]
+    if value ~= nil and (keys[value] ~= nil) == wanted then
+      last = last + 1
+      result.slots[last], result.slot_of[value] = value, last
     end
   end
+  result.last, result.count = last, last
   return result
 end
 
