@@ -93,6 +93,22 @@ static void forget_signals(void)
   sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+/* Frees each piece that the parent has got: the two would hold a large snapshot twice. */
+static bool hand_over(struct buf *out)
+{
+  for (size_t at = 0, len; at < out->len; at += len) {
+    len = PIECE_BYTES - (uintptr_t)(out->data + at) % PIECE_BYTES;
+    len = len < out->len - at ? len : out->len - at;
+    if (!fds_write_all(0, out->data + at, len)) {
+      return false;
+    }
+    if (len == PIECE_BYTES) {
+      (void)madvise(out->data + at, len, MADV_DONTNEED);
+    }
+  }
+  return true;
+}
+
 /* Locks that other threads held at the fork stay locked in the child. The C library resets its own, but a sanitizer or a module of the
  * script may not, and the child would hang for ever: alarm() ends it. */
 static void be_child(int fd, size_t about, node_child_fn make, void *arg)
@@ -104,7 +120,7 @@ static void be_child(int fd, size_t about, node_child_fn make, void *arg)
   (void)!nice(CHILD_NICE);
   struct outcome outcome = {.error = make(arg, &out)};
   outcome.len = out.len;
-  _exit(fds_write_all(0, &outcome, sizeof outcome) && fds_write_all(0, out.data, out.len) ? 0 : 1);
+  _exit(fds_write_all(0, &outcome, sizeof outcome) && hand_over(&out) ? 0 : 1);
 }
 
 /* ---- on the thread ---- */

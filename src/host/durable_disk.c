@@ -1,5 +1,6 @@
 /* Durable files, written by two threads. The loop's thread orders the jobs, and knows whether there is a spare segment. Once recovery has
- * read the files, only the writer has them open. The preparer makes the next spare, and touches no numbered file. */
+ * read the files, only the writer has them open. The preparer makes the next spare and shrinks removed files; it touches no numbered file.
+ */
 #include "host/durable_disk.h"
 
 #include <errno.h>
@@ -11,6 +12,7 @@
 
 #include "base/error.h"
 #include "base/memory.h"
+#include "host/removed_file.h"
 #include "host/segment_dir.h"
 #include "host/worker_thread.h"
 
@@ -26,6 +28,7 @@ enum job_kind {
   JOB_REMOVE,
   JOB_CHECK,
   JOB_PREPARE,
+  JOB_SHRINK,
 };
 
 struct job {
@@ -39,7 +42,9 @@ struct job {
   struct slice bytes;
   bool spare;   /* JOB_ALLOCATE: use the spare segment */
   bool yielded; /* JOB_ALLOCATE: the spare segment was deleted to make room */
-  int code;     /* result: 0 or an errno */
+  bool shrinks; /* JOB_REMOVE, JOB_SHRINK: the job owns `fd`, a removed file that still has blocks */
+  int fd;
+  int code; /* result: 0 or an errno */
   uint64_t took_ns;
   node_disk_fn done;
   void *arg;
@@ -82,14 +87,24 @@ static int use_spare(struct durable_disk *s, unsigned file)
   return renameat(s->config.dir, SPARE, s->config.dir, name) != 0 ? errno : sync_folder(s);
 }
 
-/* Removes a file, and keeps it for the next spare if that is possible. */
-static int remove_file(struct durable_disk *s, unsigned file)
+/* Removes a file. A segment is kept for the next spare, if there is none for that yet. */
+static int remove_file(struct durable_disk *s, struct job *j)
 {
+  int dir = s->config.dir;
+  struct stat st;
   char name[32];
-  snprintf(name, sizeof name, "%08u" SEGMENT_SUFFIX, file);
-  (void)renameat(s->config.dir, name, s->config.dir, RECYCLED);
-  int code = segment_dir_remove(&s->segments, file);
-  return code != 0 ? code : sync_folder(s);
+  snprintf(name, sizeof name, "%08u" SEGMENT_SUFFIX, j->file);
+  j->fd = openat(dir, name, O_WRONLY | O_CLOEXEC);
+  if (j->fd >= 0 && fstat(j->fd, &st) == 0 && (uint64_t)st.st_size == s->config.segment_bytes && faccessat(dir, RECYCLED, F_OK, 0) != 0) {
+    (void)renameat(dir, name, dir, RECYCLED);
+  }
+  int code = segment_dir_remove(&s->segments, j->file);
+  code = code != 0 ? code : sync_folder(s); /* first: a power cut must not bring a part of the file back */
+  j->shrinks = code == 0 && j->fd >= 0 && removed_file_may_shrink(j->fd);
+  if (!j->shrinks && j->fd >= 0) {
+    close(j->fd);
+  }
+  return code;
 }
 
 /* Allocates a file. A segment is written in many small pieces, each synced: it is zeroed first, or each write would also change metadata,
@@ -164,7 +179,7 @@ static void run(struct worker_job *base)
 {
   struct job *j = (struct job *)base;
   struct durable_disk *s = j->disk;
-  if (j->kind != JOB_PREPARE && s->stuck) {
+  if (j->worker == &s->writer && s->stuck) {
     j->code = EIO;
     return;
   }
@@ -183,7 +198,7 @@ static void run(struct worker_job *base)
     j->code = segment_dir_sync(&s->segments, j->file, true);
     break;
   case JOB_REMOVE:
-    j->code = remove_file(s, j->file);
+    j->code = remove_file(s, j);
     s->stuck = j->code != 0;
     break;
   case JOB_CHECK:
@@ -192,13 +207,19 @@ static void run(struct worker_job *base)
   case JOB_PREPARE:
     j->code = prepare(s, j->size);
     break;
+  case JOB_SHRINK:
+    j->shrinks = removed_file_shrink(j->fd);
+    if (!j->shrinks) {
+      close(j->fd);
+    }
+    break;
   }
   j->took_ns = uv_hrtime() - began_ns;
 }
 
 /* ---- on the loop ---- */
 
-static const char *const verbs[] = {"allocating", "writing", "syncing", "removing", "reading back", "preparing"};
+static const char *const verbs[] = {"allocating", "writing", "syncing", "removing", "reading back", "preparing", "shrinking"};
 
 static int error_of(const struct job *j)
 {
@@ -236,6 +257,9 @@ static void done(struct worker_job *base)
   if (j->kind == JOB_WRITE || j->kind == JOB_SYNC) {
     histogram_add(&s->syncs, j->took_ns);
   }
+  if (j->shrinks) { /* a job for each step, so that the next spare does not wait for all */
+    submit(s, &s->preparer, &(struct job){.kind = JOB_SHRINK, .shrinks = true, .fd = j->fd});
+  }
   if (j->yielded) {
     s->preallocated_size = 0;
   }
@@ -254,7 +278,11 @@ static void done(struct worker_job *base)
 
 static void drop(struct worker_job *base)
 {
-  free(base);
+  struct job *j = (struct job *)base;
+  if (j->shrinks) {
+    close(j->fd);
+  }
+  free(j);
 }
 
 static void submit(struct durable_disk *s, struct worker_thread *w, const struct job *job)

@@ -233,22 +233,27 @@ int segment_dir_read(struct segment_dir *f, unsigned number, uint64_t offset, vo
 }
 
 /* For the whole file: from a range, Linux drops no page that it keeps in one unit with pages outside. */
+static void drop_cache(int fd)
+{
+  posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+}
+
 void segment_dir_drop_cache(struct segment_dir *f, unsigned number)
 {
-#ifdef POSIX_FADV_DONTNEED
   int fd = fd_of(f, number, 0);
   if (fd >= 0) {
-    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    drop_cache(fd);
   }
-#else
-  (void)f;
-  (void)number;
-#endif
 }
 
 int segment_dir_check(struct segment_dir *f, unsigned number, uint64_t offset, struct slice bytes)
 {
-  segment_dir_drop_cache(f, number);
+  int fd = fd_of(f, number, 0);
+  if (fd < 0) {
+    return errno;
+  }
+  drop_cache(fd);
+  posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* what is read ahead would be dropped by the next call */
   char *found = memory_must(malloc(bytes.len + 1));
   int code = segment_dir_read(f, number, offset, found, bytes.len);
   if (code == 0 && memcmp(found, bytes.ptr, bytes.len) != 0) {
@@ -318,6 +323,7 @@ int segment_dir_fill(int fd, uint64_t size, bool gently)
     code = write_at(fd, at, slice_of(zeroes, left < ZERO_BYTES ? (size_t)left : ZERO_BYTES));
     if (code == 0 && gently) {
       code = sync_fd(fd, false);
+      drop_cache(fd); /* or each O_DIRECT write has to */
     }
   }
   free(zeroes);
@@ -380,6 +386,7 @@ int segment_dir_write_through(struct segment_dir *f, unsigned number, uint64_t o
   if (code == EINVAL) {
     code = write_at(o->fd, offset, bytes);
     code = code != 0 ? code : sync_fd(o->fd, false);
+    drop_cache(o->fd); /* or it grows to the size of a snapshot */
   }
   return code;
 }

@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 #include "host/durable_disk.h"
+#include "host/removed_file.h"
 
 #define SEGMENT (1u << 20)
 
@@ -257,6 +258,66 @@ TEST_IN(set_up, tear_down, test_removal)
   await(w, 2);
   assert_false(exists(w, "00000001.vortex"));
   assert_true(exists(w, "00000003.vortex"));
+}
+
+#define LARGE (3 * REMOVED_FILE_STEP_BYTES + 1)
+
+static off_t size_of(int fd)
+{
+  struct stat st;
+  assert_int_equal(fstat(fd, &st), 0);
+  return st.st_size;
+}
+
+/* O_PATH shows a file without opening it. */
+TEST_IN(set_up, tear_down, test_a_large_file_goes_in_steps_unless_others_have_it)
+{
+  struct world *w = *state;
+  struct statvfs disk;
+  assert_int_equal(fstatvfs(w->dir, &disk), 0);
+  if ((uint64_t)disk.f_bavail * disk.f_frsize < UINT64_C(4) << 30) {
+    skip();
+  }
+  for (unsigned file = 1; file <= 3; file++) {
+    w->disk->allocate(w->disk->self, file, LARGE, on_done, w);
+  }
+  await(w, 3);
+  int opened = openat(w->dir, "00000001.vortex", O_RDONLY);
+  int linked = openat(w->dir, "00000002.vortex", O_PATH);
+  int alone = openat(w->dir, "00000003.vortex", O_PATH);
+  assert_int_equal(linkat(w->dir, "00000002.vortex", w->dir, "copy", 0), 0);
+  for (unsigned file = 1; file <= 3; file++) {
+    w->disk->remove(w->disk->self, file);
+  }
+  for (off_t before = LARGE; before > 0;) {
+    turn(w);
+    off_t size = size_of(alone);
+    assert_true(before - size <= REMOVED_FILE_STEP_BYTES);
+    before = size;
+  }
+  assert_false(exists(w, "00000003.vortex"));
+  assert_int_equal(size_of(opened), LARGE);
+  assert_int_equal(size_of(linked), LARGE);
+  close(opened);
+  close(linked);
+  close(alone);
+}
+
+TEST_IN(set_up, tear_down, test_only_segments_are_recycled)
+{
+  struct world *w = *state;
+  struct stat recycled;
+  w->disk->allocate(w->disk->self, 1, SEGMENT, on_done, w);
+  w->disk->allocate(w->disk->self, 2, 4096, on_done, w);
+  while (durable_disk_spare(w->store) == 0) {
+    turn(w);
+  }
+  w->disk->remove(w->disk->self, 2);
+  w->disk->remove(w->disk->self, 1);
+  w->disk->allocate(w->disk->self, 3, 4096, on_done, w);
+  await(w, 3);
+  assert_int_equal(fstatat(w->dir, "recycled", &recycled, 0), 0);
+  assert_int_equal(recycled.st_size, SEGMENT);
 }
 
 /* Makes a folder with something in it, which takes the place of a file and cannot be removed like one. */
