@@ -1,5 +1,6 @@
 -- A real cluster of three that takes new keys as fast as it can: how long clients wait at each size, with a table and with a vortex.map as
--- its state. The reference is a cluster that overwrites the same keys for as long: it shows what the machine itself does to requests.
+-- its state. The reference is a cluster that overwrites the same keys, while another program frees a gigabyte, as the child of a
+-- snapshot does. A virtual machine may stop its disk while it hands that memory back.
 local running = require "running"
 local tools = require "tools"
 
@@ -8,13 +9,16 @@ local M = {}
 local PORT = 23300
 local CLIENTS = "64/3"
 local STORE = "tests/bench/store.lua " .. (4 << 20)
+local BUSY = "while true do end"
+local FREES = 'local _ = #("x"):rep(1 << 10):rep(1 << 19); collectgarbage(); require("luv").sleep(60000)'
 
 local function measure(o, row, load)
   tools.note("growth: %s, %d keys", row.name or row.state, row.keys)
   local folder = tools.run("mktemp -d %s/growth-XXXXXX", o.work):match "%S+"
   local ports, pids = running.members(o, folder, PORT, 3, STORE .. " " .. row.state)
-  if row.busy then
-    running.start("/dev/null", "lua5.4 -e 'while true do end'")
+  tools.run "sleep 3" -- the members zero their first segments
+  if row.beside then
+    running.start("/dev/null", "lua5.4 -e '%s'", row.beside)
   end
   row.found = running.load("%s/load %s %s %s", o.work, table.concat(ports, ","), CLIENTS, load)
   row.peak_mib = tools.read(("/proc/%s/status"):format(pids[1])):match "VmHWM:%s*(%d+)" / 1024
@@ -33,9 +37,8 @@ function M.measure(o)
       rows[#rows + 1] = measure(o, { state = state, keys = keys, bytes = tonumber(text:match "(%d+) bytes a key") }, keys .. " 100 grow")
     end
   end
-  local seconds = most / rows[#rows].found.rate
-  rows[#rows + 1] = measure(o, { name = "map, a core busy", state = "map", keys = most, busy = true }, most .. " 100 grow")
-  rows[#rows + 1] = measure(o, { name = "no growth", state = "table", keys = 1000 }, seconds .. " 100 write")
+  rows[#rows + 1] = measure(o, { name = "map, a core busy", state = "map", keys = most, beside = BUSY }, most .. " 100 grow")
+  rows[#rows + 1] = measure(o, { name = "no growth, 1 GiB freed", state = "table", keys = 1000, beside = FREES }, "20 100 write")
   local lines = { { "state", "keys", "writes/s", "errors", "p99 ms", "longest ms", "bytes a key", "peak MiB" } }
   for i, r in ipairs(rows) do
     lines[i + 1] = {

@@ -100,11 +100,11 @@ local function echo_rate()
     local quotient = ratio(ours.rates, node.rates)
     local ok = nil
     if n == 2 then
-      ok = quotient >= 2
+      ok = quotient >= 3
     end
     row {
       what = "echo through pipes", unit = "replies/s", ours = median(ours.rates), reference = median(node.rates),
-      reference_name = node.name, ratio = quotient, bar = n == 2 and ">= 2.00 x (aim 3)" or "", ok = ok,
+      reference_name = node.name, ratio = quotient, bar = n == 2 and ">= 3.00 x" or "", ok = ok,
     }
   end
 end
