@@ -46,6 +46,7 @@ if(CMAKE_SYSTEM_NAME STREQUAL Linux)
 endif()
 
 add_subdirectory(src/app)
+include(VortexProfile)
 
 if(VORTEX_INSTALL)
   include(VortexInstall)
