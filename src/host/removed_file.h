@@ -13,7 +13,7 @@
  * another name or descriptor still leads to it. */
 bool removed_file_may_shrink(int fd);
 
-/* Frees one step, and pauses. Returns whether more is left. */
+/* Frees one step, or all if space has become scarce, and pauses. Returns whether more is left. */
 bool removed_file_shrink(int fd);
 
 #endif

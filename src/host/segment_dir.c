@@ -386,6 +386,8 @@ int segment_dir_write_through(struct segment_dir *f, unsigned number, uint64_t o
   if (code == EINVAL) {
     code = write_at(o->fd, offset, bytes);
     code = code != 0 ? code : sync_fd(o->fd, false);
+  }
+  if (bytes.len > DIRECT_BYTES) {
     drop_cache(o->fd); /* or it grows to the size of a snapshot */
   }
   return code;
