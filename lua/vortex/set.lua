@@ -6,6 +6,7 @@
 ---
 --- Elements are compared as Lua table keys, so 1 and 1.0 are the same. Adding, removing and testing are O(1).
 local core = require "vortex.core"
+local order = require "vortex.order"
 
 local M = {}
 
@@ -37,8 +38,7 @@ function M.new(elements)
 end
 
 local function check_element(value)
-  local kind = type(value)
-  if not (kind == "number" or kind == "string" or kind == "boolean" or value == core.null) or value ~= value then
+  if not (order.has(value) or value == core.null) or value ~= value then
     error(("set: %s cannot be an element: only strings, numbers, booleans and null"):format(tostring(value)), 3)
   end
 end
