@@ -333,7 +333,7 @@ TEST_IN(set_up, tear_down, test_what_cannot_be_recycled_goes)
 {
   struct world *w = *state;
   make_obstacle(w, "recycled");
-  w->disk->allocate(w->disk->self, 1, 4096, on_done, w);
+  w->disk->write(w->disk->self, 1, SEGMENT - 1, SLICE("x"), on_done, w); /* a segment; allocating one would start the next spare */
   w->disk->remove(w->disk->self, 1);
   w->disk->write(w->disk->self, 2, 0, SLICE("hello"), on_done, w);
   await(w, 2);
