@@ -29,9 +29,10 @@ static void assert_time_of_day(const char *text)
 {
   int h, m, s, ms;
   assert_int_equal(sscanf(text, "%2d:%2d:%2d.%3d", &h, &m, &s, &ms), 4);
-  time_t now = time(NULL);
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now); /* time() may be a tick behind, in the second before */
   struct tm tm;
-  gmtime_r(&now, &tm);
+  gmtime_r(&now.tv_sec, &tm);
   int passed = (tm.tm_hour * 3600 + tm.tm_min * 60 + tm.tm_sec) - (h * 3600 + m * 60 + s);
   assert_in_range((passed + 86400) % 86400, 0, 60);
   assert_in_range(ms, 0, 999);
