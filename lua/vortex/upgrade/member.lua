@@ -1,6 +1,7 @@
 --- How a new script reaches a real cluster: by `vortex-lua cluster script`, or as the changed file of a majority.
 ---
----   vortex.script.file {}  between members: {id, replaces} of a file that waits for a majority; {undecided} while a member finds that out
+---   vortex.script.file {}  between members: {id, replaces} of a file that waits for a majority; {undecided} while a member finds that out;
+---                          {started}, the number of the script whose on_init has returned, or -1. Older versions lack that field
 local bundle = require "vortex.upgrade.bundle"
 local core = require "vortex.core"
 local folder = require "vortex.upgrade.folder"
@@ -15,6 +16,7 @@ local versions = require "vortex.upgrade.versions"
 
 local POLL = 0.01 -- seconds
 local CHANGE_TIMEOUT = 20 -- seconds; the client waits for a minute, also for the trials
+local OTHERS_TIMEOUT = 5 -- seconds for the other members to serve the script that this one serves
 local ASK_PERIOD = 0.25 -- seconds between two questions for the files of the others
 local EXPECT = 3 -- seconds after a start with a new file, in which requests wait to learn whether it counts
 local UNAVAILABLE, MALFORMED, CRASH, PRECONDITION = 11, 12, 13, 22
@@ -74,6 +76,33 @@ local function await(number)
   end
 end
 
+local function lags(id, number)
+  local peer = core.decode(host.describe()).peers[id]
+  if not (peer and peer.connected) then
+    return false
+  end
+  local reply = core.try_rpc(id, { type = "vortex.script.file" })
+  return not reply or (reply.started or number) < number
+end
+
+-- The user's next request may go to any member. Returns those that are connected, and do not serve this member's script in time.
+local function await_others(down)
+  local number, deadline, late = versions.serving.number, core.now() + OTHERS_TIMEOUT, {}
+  local peers = core.decode(host.describe()).peers
+  for _, id in ipairs(down) do
+    peers[id] = nil
+  end
+  for id in order.sorted_pairs(peers) do
+    while lags(id, number) do
+      if core.now() > deadline or select(2, core.sleep(POLL)) then
+        late[#late + 1] = id
+        break
+      end
+    end
+  end
+  return late
+end
+
 local function must_be_possible()
   local why = obstacle()
   return why and core.error(PRECONDITION, why)
@@ -105,6 +134,10 @@ local function requested(body)
   return ok and script or core.error(MALFORMED, "files: a script as `vortex-lua cluster script` sends it expected")
 end
 
+local function line_of(words, ids)
+  return ids[1] and ("%s: %s\n"):format(words, table.concat(ids, ", ")) or ""
+end
+
 --- Carries out the request vortex.cluster.script. Returns the text for the user, or raises.
 ---@param log fun(what: string) logs who asks for it
 function M.request(body, log)
@@ -122,7 +155,7 @@ function M.request(body, log)
   if native.stage() == "failed" then
     core.error(CRASH, text .. "But its on_init has failed here (see the log), and no client is served: mend it, or go back with --previous")
   end
-  return text .. (down[1] and ("not reached, and switching on return: %s\n"):format(table.concat(down, ", ")) or "")
+  return text .. line_of("not reached, and switching on return", down) .. line_of("not serving it yet (see the log)", await_others(down))
 end
 
 -- ---- the member's own file ----
@@ -144,7 +177,8 @@ end
 
 core.on("vortex.script.file", function()
   local file = is_decided and folder.kept and folder.kept.file or {}
-  return { id = file.id, replaces = file.replaces, undecided = not is_decided and is_file_new() }
+  local started = native.stage() == "serving" and versions.serving.number or -1
+  return { id = file.id, replaces = file.replaces, undecided = not is_decided and is_file_new(), started = started }
 end)
 
 -- Whether a majority has started with this file; and whether that may be so in a moment.
