@@ -10,6 +10,7 @@
 #define TUNE_EVERY_CALLS 1024       /* calls from the node between two adaptations of the pause */
 #define HELD_FACTOR      2          /* growth allowed while the collector is stopped: twice the heap … */
 #define HELD_KB          (64 << 10) /* … or 64 MiB, if that is more */
+#define HELD_FROM_KB     (8 << 10)  /* the collector of a smaller heap is not stopped */
 
 void collector_open(struct script *s)
 {
@@ -73,13 +74,14 @@ void collector_rest(struct script *s)
 }
 
 /* While a forked child exists, the first write to each memory page copies it. The collector marks live objects by writing to them, and
- * marks all strings of a table in one step, so a large state (100 MB) would block the event loop for about 0.1 s. */
+ * marks all strings of a table in one step, so a large state (100 MB) would block the event loop for about 0.1 s. A small heap,
+ * such as that beside a vortex.map, is copied much faster than the garbage of a stop is swept. */
 void collector_copied(void *self, bool begins)
 {
   struct script *s = self;
   if (!begins) {
     release(s);
-  } else if (!s->unusable && s->gc_pause > 0 && lua_gc(s->L, LUA_GCISRUNNING)) {
+  } else if (!s->unusable && s->gc_pause > 0 && lua_gc(s->L, LUA_GCISRUNNING) && lua_gc(s->L, LUA_GCCOUNT) >= HELD_FROM_KB) {
     int kb = lua_gc(s->L, LUA_GCCOUNT);
     int more = kb * HELD_FACTOR;
     s->gc_stopped_below_kb = kb + (more > HELD_KB ? more : HELD_KB);

@@ -333,10 +333,17 @@ TEST_IN(setup, teardown, test_collector_waits_for_a_copy)
   assert_int_equal(load(w, "local v = require 'vortex'\n"
                            "v.on('look', function() return { runs = collectgarbage 'isrunning' } end)\n"
                            "v.on('waste', function() for i = 1, 40 do local _ = ('x'):rep(1 << 20) .. i end return {} end)\n"
+                           "v.on('grow', function() kept = ('x'):rep(8 << 20) return {} end)\n"
                            "v.on('own', function() collectgarbage('setpause', 150) return {} end)"),
                    0);
   struct node_behavior b = script_behavior(w->script);
   init(w);
+  b.child_running(b.self, true);
+  ask(w, "look");
+  expect_part(&w->env.out, "\"runs\":true"); /* the heap is small */
+  b.child_running(b.self, false);
+  ask(w, "grow");
+  buf_clear(&w->env.out);
   for (int i = 0; i < 2; i++) {
     b.child_running(b.self, true);
     ask(w, "look");
