@@ -22,9 +22,9 @@
 #include "host/worker_thread.h"
 
 enum {
-  CHILD_NICE = 10,              /* the node's own work comes first */
-  PIECE_BYTES = 2 << 20,        /* a huge page */
-  LARGE_HEAP_BYTES = 384 << 20, /* a smaller heap stays in small pages */
+  CHILD_NICE = 10,             /* the node's own work comes first */
+  PIECE_BYTES = 2 << 20,       /* a huge page */
+  LARGE_HEAP_BYTES = 64 << 20, /* a smaller heap stays in small pages */
   HEAP_JOB_NS = 220 * 1000 * 1000,
   HEAP_EVERY_MS = 250,
   PATIENCE_S = 30, /* time limit of a child; each MiB that it may produce adds a second */
