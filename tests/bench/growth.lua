@@ -1,6 +1,6 @@
 -- A real cluster of three that takes new keys as fast as it can: how long clients wait at each size, with a table and with a vortex.map as
 -- its state. The reference is a cluster that overwrites the same keys, while another program frees a gigabyte, as the child of a
--- snapshot does. A virtual machine may stop its disk while it hands that memory back.
+-- snapshot does. A virtual machine may stop its disk while it hands that memory back, so two rows have their files in memory.
 local running = require "running"
 local tools = require "tools"
 
@@ -14,8 +14,9 @@ local FREES = 'local _ = #("x"):rep(1 << 10):rep(1 << 19); collectgarbage(); req
 
 local function measure(o, row, load)
   tools.note("growth: %s, %d keys", row.name or row.state, row.keys)
-  local folder = tools.run("mktemp -d %s/growth-XXXXXX", o.work):match "%S+"
-  local ports, pids = running.members(o, folder, PORT, 3, STORE .. " " .. row.state)
+  local folder = tools.run("mktemp -d %s/growth-XXXXXX", row.in_memory and "/dev/shm" or o.work):match "%S+"
+  local vortex = row.in_memory and ("LD_PRELOAD=%s/sparse.so %s"):format(o.work, o.vortex) or o.vortex
+  local ports, pids = running.members({ vortex = vortex }, folder, PORT, 3, STORE .. " " .. row.state)
   tools.run "sleep 3" -- the members zero their first segments
   if row.beside then
     running.start("/dev/null", "lua5.4 -e '%s'", row.beside)
@@ -37,7 +38,14 @@ function M.measure(o)
       rows[#rows + 1] = measure(o, { state = state, keys = keys, bytes = tonumber(text:match "(%d+) bytes a key") }, keys .. " 100 grow")
     end
   end
-  rows[#rows + 1] = measure(o, { name = "map, a core busy", state = "map", keys = most, beside = BUSY }, most .. " 100 grow")
+  for _, row in ipairs {
+    { name = "map, a core busy", beside = BUSY },
+    { name = "map, files in memory", in_memory = true },
+    { name = "map, files in memory, a core busy", in_memory = true, beside = BUSY },
+  } do
+    row.state, row.keys = "map", most
+    rows[#rows + 1] = measure(o, row, most .. " 100 grow")
+  end
   rows[#rows + 1] = measure(o, { name = "no growth, 1 GiB freed", state = "table", keys = 1000, beside = FREES }, "20 100 write")
   local lines = { { "state", "keys", "writes/s", "errors", "p99 ms", "longest ms", "bytes a key", "peak MiB" } }
   for i, r in ipairs(rows) do
