@@ -71,7 +71,7 @@ local function make_inputs(count)
 end
 
 local function echo_rate()
-  local count, rounds = quick and 100000 or 400000, quick and 3 or 7
+  local count, rounds = quick and 100000 or 400000, quick and 3 or 21
   local requests = make_inputs(count)
   local nodes = {
     { name = "vortex-lua", command = vortex .. " " .. ECHO },
