@@ -131,7 +131,10 @@ function TestCommand.test_the_command_waits_for_the_other_members()
   local ON_N3 = "vortex.on_init(function() if vortex.id == 'n3' then vortex.sleep(0.5) %s end end)"
   lu.assertNotStrContains(change(c.n1, counter(2, "", ON_N3:format(("io.open(%q, 'w'):close()"):format(mark)))), "not serving")
   lu.assertNotNil(uv.fs_stat(mark))
-  suite.assert_words(change(c.n1, counter(3, "", ON_N3:format "error 'too late'")), "is active", "not serving it yet (see the log): n3")
+  local fatal = counter(3, "", ON_N3:format "error 'too late'")
+  suite.assert_words(change(c.n1, fatal), "is active;", "not serving it (see the log there): n3")
+  c.n3:kill()
+  suite.assert_words(change(c.n1, fatal), "is active already", ": n3")
 end
 
 function TestCommand.test_members_that_were_down_or_join_later()

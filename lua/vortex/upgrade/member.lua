@@ -17,6 +17,7 @@ local versions = require "vortex.upgrade.versions"
 local POLL = 0.01 -- seconds
 local CHANGE_TIMEOUT = 20 -- seconds; the client waits for a minute, also for the trials
 local OTHERS_TIMEOUT = 5 -- seconds for the other members to serve the script that this one serves
+local ASK_TIMEOUT = 1 -- seconds for one of them to answer, whatever --rpc-timeout says
 local ASK_PERIOD = 0.25 -- seconds between two questions for the files of the others
 local EXPECT = 3 -- seconds after a start with a new file, in which requests wait to learn whether it counts
 local UNAVAILABLE, MALFORMED, CRASH, PRECONDITION = 11, 12, 13, 22
@@ -76,31 +77,28 @@ local function await(number)
   end
 end
 
-local function lags(id, number)
-  local peer = core.decode(host.describe()).peers[id]
-  if not (peer and peer.connected) then
-    return false
-  end
-  local reply = core.try_rpc(id, { type = "vortex.script.file" })
-  return not reply or (reply.started or number) < number
+local function line_of(words, ids)
+  return ids[1] and ("%s: %s\n"):format(words, table.concat(ids, ", ")) or ""
 end
 
--- The user's next request may go to any member. Returns those that are connected, and do not serve this member's script in time.
-local function await_others(down)
-  local number, deadline, late = versions.serving.number, core.now() + OTHERS_TIMEOUT, {}
-  local peers = core.decode(host.describe()).peers
-  for _, id in ipairs(down) do
-    peers[id] = nil
-  end
-  for id in order.sorted_pairs(peers) do
-    while lags(id, number) do
+local function serves(id, number)
+  local reply = core.try_rpc(id, { type = "vortex.script.file" }, { timeout = ASK_TIMEOUT })
+  return reply and (reply.started or number) >= number
+end
+
+-- The user's next request may go to any member. Returns lines that name those which do not serve this member's script in time.
+local function await_others()
+  local number, deadline, down, late = versions.serving.number, core.now() + OTHERS_TIMEOUT, {}, {}
+  for id, peer in order.sorted_pairs(core.decode(host.describe()).peers) do
+    down[#down + 1] = not peer.connected and id or nil
+    while peer.connected and not serves(id, number) do
       if core.now() > deadline or select(2, core.sleep(POLL)) then
         late[#late + 1] = id
         break
       end
     end
   end
-  return late
+  return line_of("not reached, and switching on return", down) .. line_of("not serving it (see the log there)", late)
 end
 
 local function must_be_possible()
@@ -108,9 +106,9 @@ local function must_be_possible()
   return why and core.error(PRECONDITION, why)
 end
 
--- Returns the members that were down, or raises.
+-- Returns true, or raises.
 local function change(script, replaces)
-  local down = trial.everywhere(script)
+  trial.everywhere(script)
   must_be_possible()
   local number = upgrade.begin(script, replaces)
   await(number)
@@ -121,7 +119,7 @@ local function change(script, replaces)
   elseif upgrade.active_number() ~= number then
     core.error(CRASH, "another change has followed this one: see vortex-lua cluster status")
   end
-  return down
+  return true
 end
 
 local function requested(body)
@@ -132,10 +130,6 @@ local function requested(body)
     return bundle.pack(bundle.unpack(body))
   end)
   return ok and script or core.error(MALFORMED, "files: a script as `vortex-lua cluster script` sends it expected")
-end
-
-local function line_of(words, ids)
-  return ids[1] and ("%s: %s\n"):format(words, table.concat(ids, ", ")) or ""
 end
 
 --- Carries out the request vortex.cluster.script. Returns the text for the user, or raises.
@@ -149,13 +143,14 @@ function M.request(body, log)
   script = body.previous == true and script or trial.complete(script)
   if script.id == old.id and not upgrade.scripts.change then
     return ("%s is active already%s\n"):format(bundle.title(old), upgrade.switch_stragglers() and "; all groups have switched to it" or "")
+      .. await_others()
   end
-  local down = change(script, old.number)
+  change(script, old.number)
   local text = ("%s is active; before it: %s\n"):format(bundle.title(script), bundle.title(old))
   if native.stage() == "failed" then
     core.error(CRASH, text .. "But its on_init has failed here (see the log), and no client is served: mend it, or go back with --previous")
   end
-  return text .. line_of("not reached, and switching on return", down) .. line_of("not serving it yet (see the log)", await_others(down))
+  return text .. await_others()
 end
 
 -- ---- the member's own file ----

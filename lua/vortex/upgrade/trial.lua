@@ -135,9 +135,9 @@ function M.complete(script)
   return result.why and refuse(script, require("vortex").id, result) or result.script
 end
 
---- Raises if a member refuses the script. Returns the ids of those that are down.
+--- Raises if a member refuses the script. Those that are down have no say.
 function M.everywhere(script)
-  local known, results, down = core.decode(host.describe()), {}, {}
+  local known, results = core.decode(host.describe()), {}
   local task, open = core.task(), 0
   for id in order.sorted_pairs(known.members) do
     if id == known.node or (known.peers[id] and known.peers[id].connected) then
@@ -153,13 +153,10 @@ function M.everywhere(script)
     core.park()
   end
   for id in order.sorted_pairs(known.members) do
-    if not results[id] then
-      down[#down + 1] = id
-    elseif results[id].why then
+    if results[id] and results[id].why then
       refuse(script, id, results[id])
     end
   end
-  return down
 end
 
 return M
